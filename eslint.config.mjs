@@ -20,8 +20,6 @@ const boundary = (files, forbidden, ignores = []) => ({
 const WHOLE_SDK = "^@pulumi/pulumi$";
 /** The SDK's messages would reach the engine without `toEngineText`. */
 const RAW_MESSAGES = "^@pulumi/pulumi/(log|errors)(/|$)";
-/** The CLI reaches the provider through provider/operations.ts. */
-const INTERNALS = "^(\\.\\./)+provider/(?!operations$)";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
@@ -134,8 +132,8 @@ export default tseslint.config(
   boundary(["lab/**/*.ts"], "^(\\.\\./)+tools/"),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
   boundary(
-    ["cli/**/*.ts"],
-    `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}|${INTERNALS}`,
+    ["{cli,operations}/**/*.ts"],
+    `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}`,
   ),
   boundary(
     ["contract/**/*.ts"],

@@ -14,8 +14,8 @@ const transform = {
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
 const withoutEnding = {
-  "^(\\.\\.?/(?:commands|forge|recover|typeCheck)/\\w+)\\.js$": "$1",
-  "^(\\.\\.?/(?:pluginVersion|secrets|state/selection))\\.js$": "$1",
+  "^((?:\\.\\.?/)+(?:operations|backups|stack)/[\\w/]+)\\.js$": "$1",
+  "^(\\.\\.?/(?:completion|pluginVersion|secrets))\\.js$": "$1",
 };
 /**
  * In Jest's sandbox, each use of a global name passes through a proxy. Modules get these as

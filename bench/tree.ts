@@ -35,7 +35,7 @@ interface Times {
  */
 const READ = `
 const [product, directory] = process.argv.slice(1);
-const { checkGitTree } = require(product + "/bin/cli/state/tree");
+const { checkGitTree } = require(product + "/bin/operations/stack/tree");
 const ticks = () => fs.readFileSync("/proc/self/stat", "utf8").split(" ").slice(13, 17)
   .reduce((sum, one) => sum + Number(one), 0);
 const gitOps = { tree: { directory, path: "cluster" }, repository: { owner: "a", name: "b" },

@@ -5,7 +5,12 @@
 import { resolve } from "node:path";
 import { Command } from "commander";
 import type { ParseOptionsResult } from "commander";
-import { setAdviceTarget } from "./advice";
+import { setAdviceTarget } from "../operations/terminal/advice";
+import { findProject, extractStackOptions } from "../operations/terminal/target";
+import type { StackPlace, StackFlags } from "../operations/terminal/target";
+import { withCompletedCommands } from "../operations/terminal/terminal";
+import type { Terminal } from "../operations/terminal/terminal";
+import { wrapForTerminal } from "../operations/terminal/wrap";
 import { addBackupCommands } from "./commandLine/backups";
 import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
@@ -22,11 +27,6 @@ import {
   addInitCommand,
 } from "./commandLine/setUp";
 import { addHelpExamples, fullCommandName, listAllCommands } from "./help";
-import { findProject, extractStackOptions } from "./state/target";
-import type { StackPlace, StackFlags } from "./state/target";
-import { withCompletedCommands } from "./terminal";
-import type { Terminal } from "./terminal";
-import { wrapForTerminal } from "./wrap";
 
 export function makeProgram(
   terminal: Terminal,
@@ -55,7 +55,7 @@ export function makeProgram(
   };
   const sharedWith: CliContext["sharedWith"] = async (options) => {
     const taken = extractStackOptions(place(), options);
-    const { resolveStack } = await import("./state/selection.js");
+    const { resolveStack } = await import("../operations/pulumi/selection.js");
     return { target: await resolveStack(taken.place), args: taken.args };
   };
   const shared = async (): Promise<StackFlags> => (await sharedWith([])).target;

@@ -1,17 +1,17 @@
 /** Runs the command line of this process, prints its error, and sets the exit code. */
 import { CommanderError } from "commander";
-import { withCliTarget } from "./advice";
-import { INSTALL_PULUMI, addPulumiToPath } from "./doctor/programs";
-import { EXIT, exitCodeForError, messageWithRemedy } from "./errors";
-import { wasInterrupted, watchForClosedTerminal } from "./interrupt";
 import { printableLines } from "../base/printable";
 import { isAbortError } from "../base/process";
 import { packageVersion } from "../base/version";
+import { withCliTarget } from "../operations/terminal/advice";
+import { EXIT, exitCodeForError, messageWithRemedy } from "../operations/terminal/errors";
+import { wasInterrupted, watchForClosedTerminal } from "../operations/terminal/interrupt";
+import { useSavedPassphrase } from "../operations/terminal/passphrase";
+import { INSTALL_PULUMI, addPulumiToPath } from "../operations/terminal/programs";
+import { makeStdioTerminal } from "../operations/terminal/terminal";
+import type { Terminal } from "../operations/terminal/terminal";
+import { wrapForTerminal } from "../operations/terminal/wrap";
 import { makeProgram } from "./program";
-import { useSavedPassphrase } from "./state/passphrase";
-import { makeStdioTerminal } from "./terminal";
-import type { Terminal } from "./terminal";
-import { wrapForTerminal } from "./wrap";
 
 /** They check this machine themselves, or pass on the exit code of another program. */
 const WITHOUT_DIAGNOSIS = ["doctor", "init", "complete", "ssh", "logs"];
@@ -29,7 +29,7 @@ async function main(): Promise<number> {
   const diagnose = async (code: number): Promise<void> => {
     const hasFailed = (code === EXIT.failed || code === EXIT.blocked) && !wasInterrupted();
     if (!hasFailed || WITHOUT_DIAGNOSIS.includes(program.args[0] ?? "")) return;
-    const { noteMissingTools } = await import("./doctor/afterFailure.js");
+    const { noteMissingTools } = await import("../operations/setup/doctor/afterFailure.js");
     await noteMissingTools(terminal, program.opts<{ cwd?: string }>().cwd ?? ".");
   };
   try {

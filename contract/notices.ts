@@ -178,7 +178,7 @@ export interface FaultNotice {
   text: string;
 }
 
-/** If this variable is set, a refresh also sends the survey of provider/dataSurvey.ts. */
+/** If this variable is set, a refresh also sends the survey of provider/survey/data.ts. */
 export const DATA_SURVEY_ENV = "PULUMI_MICROVM_SURVEY";
 
 export interface DataSurveyNotice {

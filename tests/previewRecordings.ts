@@ -5,9 +5,9 @@
  */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildPreview } from "../cli/preview/build";
-import type { PulumiRunOutput } from "../cli/preview/build";
-import { planComment } from "../cli/report/comment";
+import { buildPreview } from "../operations/plan/build";
+import type { PulumiRunOutput } from "../operations/plan/build";
+import { planComment } from "../operations/plan/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 

@@ -4,7 +4,7 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { wrapForTerminal } from "../cli/wrap";
+import { wrapForTerminal } from "../operations/terminal/wrap";
 import { checkout } from "../lab/paths";
 import { read } from "./documents";
 

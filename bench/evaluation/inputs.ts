@@ -4,8 +4,8 @@
  */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { ownFlakeFiles } from "../../cli/init/pin";
-import { writeMissingFiles } from "../../cli/init/repository";
+import { ownFlakeFiles } from "../../operations/setup/init/pin";
+import { writeMissingFiles } from "../../operations/setup/init/repository";
 import { attempt, run } from "../../support/command";
 import { checkout } from "../../lab/paths";
 import { encodeNixPath } from "../../site/flakePath";

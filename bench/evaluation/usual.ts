@@ -5,8 +5,8 @@
  * script that goes up and lists a directory. Like agenix, one has an input that follows "".
  */
 import { join } from "node:path";
-import { nixString } from "../../cli/init/quote";
-import { writeMissingFiles } from "../../cli/init/repository";
+import { nixString } from "../../operations/setup/init/quote";
+import { writeMissingFiles } from "../../operations/setup/init/repository";
 import { asInput } from "./inputs";
 import type { Repository } from "./repository";
 import { vmsOf } from "./site";

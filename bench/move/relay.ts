@@ -2,7 +2,7 @@
 import { localConfigSchema } from "../../base/configSchema";
 import { HOSTS } from "../../lab/machines/network";
 import { hostKey } from "../../lab/machines/ssh";
-import { StackHosts } from "../../provider/operations";
+import { StackHosts } from "../../operations/stack/stackHosts";
 import { copyVmFiles } from "../../provider/resources/move/copy";
 import type { MoveEnd } from "../../provider/resources/move/copy";
 

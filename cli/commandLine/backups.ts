@@ -1,7 +1,7 @@
 /** The commands for backups of the cluster. */
 import type { Command } from "commander";
-import type { RecoverFlags } from "../commands/recover";
-import type { JsonFlag } from "../json";
+import type { RecoverFlags } from "../../operations/recover/command";
+import type { JsonFlag } from "../../operations/terminal/json";
 import type { CliContext } from "./invocation";
 
 export function addBackupCommands(program: Command, context: CliContext): void {
@@ -14,7 +14,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
         "apps: `claims backup` saves that",
     )
     .action(async () => {
-      const { backupCommand } = await import("../commands/backup.js");
+      const { backupCommand } = await import("../../operations/backups/cluster/backup.js");
       end(await backupCommand(terminal, await shared()));
     });
   backups
@@ -22,7 +22,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .description("list the cluster's backups on the hypervisors")
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
-      const { backupListCommand } = await import("../commands/backup.js");
+      const { backupListCommand } = await import("../../operations/backups/cluster/backup.js");
       end(await backupListCommand(terminal, { ...flags, ...(await shared()) }));
     });
   backups
@@ -31,7 +31,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .argument("[name]", "default: the newest")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
-      const { backupFetchCommand } = await import("../commands/backup.js");
+      const { backupFetchCommand } = await import("../../operations/backups/cluster/backup.js");
       end(await backupFetchCommand(terminal, name, { ...flags, ...(await shared()) }));
     });
   backups
@@ -42,7 +42,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
     .option("--json", "print the result as JSON")
     .action(async (file: string, { identity, ...flags }: { identity: string } & JsonFlag) => {
-      const { backupVerifyCommand } = await import("../commands/backup.js");
+      const { backupVerifyCommand } = await import("../../operations/backups/cluster/backup.js");
       end(await backupVerifyCommand(terminal, { file, identity }, flags));
     });
   addRestoreCommand(backups, context);
@@ -57,7 +57,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--skip-unreadable", "go on without the backups that cannot be opened")
     .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
     .action(async (flags: RecoverFlags) => {
-      const { recoverCommand } = await import("../commands/recover.js");
+      const { recoverCommand } = await import("../../operations/recover/command.js");
       end(await recoverCommand(terminal, await shared(), flags));
     });
   addRestoreCommand(program, context);
@@ -74,7 +74,7 @@ function addRestoreCommand(parent: Command, { terminal, shared, end }: CliContex
     .option("--force", "with --yes: also if the cluster still has a quorum")
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
-      const { restoreCommand } = await import("../commands/restore.js");
+      const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");
       end(await restoreCommand(terminal, { file, identity }, { yes, force, ...(await shared()) }));
     });
 }

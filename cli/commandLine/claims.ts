@@ -2,7 +2,7 @@
 import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
-import type { JsonFlag } from "../json";
+import type { JsonFlag } from "../../operations/terminal/json";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
@@ -22,14 +22,16 @@ export function addClaimCommands(program: Command, context: CliContext): void {
       collectNamespace,
     )
     .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
-      const { addClaimBackupsCommand } = await import("../commands/addClaimBackups.js");
+      const { addClaimBackupsCommand } =
+        await import("../../operations/setup/backups/addBackups.js");
       end(await addClaimBackupsCommand(terminal, address, namespace, await shared()));
     });
   claims
     .command("password")
     .description("print the password that opens the backups")
     .action(async () => {
-      const { claimsPasswordCommand } = await import("../commands/addClaimBackups.js");
+      const { claimsPasswordCommand } =
+        await import("../../operations/setup/backups/addBackups.js");
       end(await claimsPasswordCommand(terminal, await shared()));
     });
   claims
@@ -37,7 +39,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .description("back up the data of apps now, and wait for it")
     .argument("[namespaces...]", "default: all that have a schedule", collectNamespace)
     .action(async (namespaces: string[]) => {
-      const { claimsBackupCommand } = await import("../commands/claims.js");
+      const { claimsBackupCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsBackupCommand(terminal, namespaces, await shared()));
     });
   claims
@@ -45,7 +47,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .description("run the daily check of all backups now, and wait for it")
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
-      const { claimsCheckCommand } = await import("../commands/claims.js");
+      const { claimsCheckCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsCheckCommand(terminal, { ...flags, ...(await shared()) }));
     });
   claims
@@ -55,7 +57,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .argument("<claim>", "NAMESPACE/NAME", parseClaim)
     .option("--json", "print the result as JSON")
     .action(async (name: PvcName, flags: JsonFlag) => {
-      const { claimsSnapshotsCommand } = await import("../commands/claims.js");
+      const { claimsSnapshotsCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsSnapshotsCommand(terminal, name, { ...flags, ...(await shared()) }));
     });
   claims
@@ -67,7 +69,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .option("-y, --yes", "do not ask")
     .action(
       async (names: PvcName[], flags: { snapshot?: string; partial?: boolean; yes?: boolean }) => {
-        const { claimsRestoreCommand } = await import("../commands/claims.js");
+        const { claimsRestoreCommand } = await import("../../operations/backups/claims/command.js");
         end(await claimsRestoreCommand(terminal, names, { ...flags, ...(await shared()) }));
       },
     );
@@ -76,7 +78,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .description("keep the present data of claims that have backups of another volume")
     .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
-      const { claimsAcceptCommand } = await import("../commands/claims.js");
+      const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsAcceptCommand(terminal, names, await shared()));
     });
   addReattachCommand(claims, context);
@@ -91,7 +93,7 @@ export function addReattachCommand(parent: Command, { terminal, shared, end }: C
     .option("--claim <claim>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
-      const { reattachCommand } = await import("../commands/reattach.js");
+      const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
       end(await reattachCommand(terminal, name, { yes: false, ...flags, ...(await shared()) }));
     });
 }

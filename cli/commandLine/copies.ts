@@ -1,6 +1,6 @@
 /** The commands for temporary clusters. */
 import type { Command } from "commander";
-import type { CopyFlags } from "../commands/copy";
+import type { CopyFlags } from "../../operations/copies/command";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
@@ -20,21 +20,21 @@ export function addCopyCommands(
   ofHolder("up", "bring up a free copy, or update and extend the holder's copy")
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyUpCommand } = await import("../commands/copy.js");
+      const { copyUpCommand } = await import("../../operations/copies/command.js");
       end(await copyUpCommand(terminal, holder, { ...flags, ...(await shared()) }));
     });
   command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
-    const { copyListCommand } = await import("../commands/copy.js");
+    const { copyListCommand } = await import("../../operations/copies/command.js");
     end(await copyListCommand(terminal, { ...flags, ...(await shared()) }));
   });
   ofHolder("down", "erase the holder's copy, with all its data").action(
     async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyDownCommand } = await import("../commands/copy.js");
+      const { copyDownCommand } = await import("../../operations/copies/command.js");
       end(await copyDownCommand(terminal, holder, { ...flags, ...(await shared()) }));
     },
   );
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
-    const { copySweepCommand } = await import("../commands/copy.js");
+    const { copySweepCommand } = await import("../../operations/copies/command.js");
     end(await copySweepCommand(terminal, { ...flags, ...(await shared()) }));
   });
   copy
@@ -45,7 +45,7 @@ export function addCopyCommands(
     .argument("<down>", "the same for copy down")
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
-      const { copyCommentCommand } = await import("../forge/copyComment.js");
+      const { copyCommentCommand } = await import("../../operations/forge/copyComment.js");
       end(await copyCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
     });
 }

@@ -12,7 +12,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("-y, --yes", "do not ask")
     .option("--take-over", "take over VMs and cluster objects that the state lacks")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
-      const { upCommand } = await import("../commands/up.js");
+      const { upCommand } = await import("../../operations/deploy/up.js");
       const { target, args } = await sharedWith(options);
       end(await upCommand(terminal, { yes: false, ...flags, ...target }, args));
     });
@@ -22,7 +22,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .description("write the kubeconfig of the stack's cluster to a file with mode 0600")
     .argument("[file]", "where to write it", "kubeconfig")
     .action(async (file: string) => {
-      const { kubeconfigCommand } = await import("../commands/kubeconfig.js");
+      const { kubeconfigCommand } = await import("../../operations/machines/kubeconfig.js");
       end(await kubeconfigCommand(terminal, file, await shared()));
     });
 
@@ -35,7 +35,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .action(async (flags: { json?: boolean; ownership?: boolean; watch?: number | true }) => {
       const { json = false, ownership = false, watch } = flags;
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
-      const { statusCommand } = await import("../commands/status.js");
+      const { statusCommand } = await import("../../operations/status/command.js");
       end(await statusCommand(terminal, { json, ownership, ...every, ...(await shared()) }));
     });
 
@@ -46,7 +46,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .argument("[command...]", "with its options; the exit code is that of the command")
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
-      const { sshLoginCommand } = await import("../commands/ssh.js");
+      const { sshLoginCommand } = await import("../../operations/machines/ssh.js");
       end(await sshLoginCommand(terminal, name, command, { tty, ...(await shared()) }));
     });
 
@@ -58,7 +58,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("-n, --lines <number>", "how many of the last lines", parsePositiveInt, 1000)
     .action(
       async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
-        const { logsCommand } = await import("../commands/logs.js");
+        const { logsCommand } = await import("../../operations/machines/logs.js");
         end(
           await logsCommand({ ...terminal, print: (line) => plain.print(line) }, name, {
             follow,

@@ -12,10 +12,10 @@ export function addImageCommands(program: Command, { terminal, shared, end }: Cl
     .argument("<files...>", "also compressed; - is stdin")
     .option("--holder <holder>", "load them into the copy of this holder", parseNonEmptyText)
     .action(async (files: string[], { holder }: { holder?: string }) => {
-      const { imagesLoadCommand } = await import("../commands/images.js");
+      const { imagesLoadCommand } = await import("../../operations/images/command.js");
       let target = await shared();
       if (holder !== undefined) {
-        const { selectHeldCopy } = await import("../commands/copy.js");
+        const { selectHeldCopy } = await import("../../operations/copies/command.js");
         target = await selectHeldCopy(target, holder);
       }
       end(await imagesLoadCommand(terminal, files, target));

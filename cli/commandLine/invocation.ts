@@ -1,5 +1,5 @@
-import type { StackPlace, StackFlags } from "../state/target";
-import type { Terminal } from "../terminal";
+import type { StackPlace, StackFlags } from "../../operations/terminal/target";
+import type { Terminal } from "../../operations/terminal/terminal";
 
 /** What each command needs, besides its own arguments. */
 export interface CliContext {

@@ -1,6 +1,6 @@
 /** The commands that maintain hosts and volumes. */
 import type { Command } from "commander";
-import type { PurgeOptions } from "../commands/purge";
+import type { PurgeOptions } from "../../operations/erase/purge";
 import { addReattachCommand } from "./claims";
 import type { CliContext } from "./invocation";
 import { collectOption } from "./values";
@@ -13,7 +13,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .argument("<vms...>", "VMs of the stack; no edit of the site is applied")
     .option("-y, --yes", "do not ask")
     .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
-      const { restartCommand } = await import("../commands/restart.js");
+      const { restartCommand } = await import("../../operations/machines/restart.js");
       end(await restartCommand(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
     });
 
@@ -32,7 +32,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
       collectOption,
     )
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
-      const { purgeCommand } = await import("../commands/purge.js");
+      const { purgeCommand } = await import("../../operations/erase/purge.js");
       end(await purgeCommand(terminal, [name, ...more], { ...flags, ...(await shared()) }));
     });
 
@@ -43,7 +43,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .option("--confirm <stack>", "the name of the stack, to skip the question")
     .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {
-      const { destroyCommand } = await import("../commands/destroy.js");
+      const { destroyCommand } = await import("../../operations/erase/destroy.js");
       end(await destroyCommand(terminal, { erase: false, ...flags, ...(await shared()) }));
     });
 
@@ -52,7 +52,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .description("drain all nodes on a hypervisor before maintenance")
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
-      const { runDrain } = await import("../commands/drain.js");
+      const { runDrain } = await import("../../operations/machines/drain.js");
       end(await runDrain(terminal, host, await shared()));
     });
 
@@ -61,7 +61,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .description("make the nodes on a drained hypervisor schedulable again")
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
-      const { runUndrain } = await import("../commands/drain.js");
+      const { runUndrain } = await import("../../operations/machines/drain.js");
       end(await runUndrain(terminal, host, await shared()));
     });
 
@@ -69,7 +69,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .command("authorize-keys")
     .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
     .action(async () => {
-      const { runAuthorizeKeys } = await import("../commands/authorizeKeys.js");
+      const { runAuthorizeKeys } = await import("../../operations/machines/authorizeKeys.js");
       end(await runAuthorizeKeys(terminal, await shared()));
     });
 }

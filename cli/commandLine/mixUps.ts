@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { shellWord } from "../../base/shell";
 import { ownCommand } from "../../contract/commands";
-import { CliError, EXIT } from "../errors";
+import { CliError, EXIT } from "../../operations/terminal/errors";
 import { toClaimName } from "./claims";
 
 /** Its output is a command line after `pulumi-microvm`. */

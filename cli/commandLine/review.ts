@@ -1,10 +1,10 @@
 /** The commands that review changes, mostly in workflows. */
 import type { Command } from "commander";
-import type { ApplyFlags } from "../commands/apply";
-import type { DriftFlags } from "../commands/drift";
-import type { PreviewFlags } from "../commands/preview";
-import type { QueueFlags } from "../commands/queue";
-import { CliError, EXIT } from "../errors";
+import type { ApplyFlags } from "../../operations/deploy/apply";
+import type { DriftFlags } from "../../operations/deploy/drift";
+import type { PreviewFlags } from "../../operations/deploy/preview";
+import type { QueueFlags } from "../../operations/forge/queue";
+import { CliError, EXIT } from "../../operations/terminal/errors";
 import type { CliContext } from "./invocation";
 import { parsePositiveInt } from "./values";
 
@@ -24,7 +24,7 @@ export function addReviewCommands(
     .action(async (options: string[], flags: Partial<PreviewFlags>) => {
       const { target, args } = await sharedWith(options).catch(asFailedPreview);
       const given = { comment: false, json: false, ...flags, ...target };
-      const { previewCommand } = await import("../commands/preview.js");
+      const { previewCommand } = await import("../../operations/deploy/preview.js");
       end(await previewCommand(terminal, given, args));
     });
 
@@ -37,7 +37,7 @@ export function addReviewCommands(
     .option("--account <name>", "owner of the comment; default: the token's account")
     .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
-      const { applyCommand } = await import("../commands/apply.js");
+      const { applyCommand } = await import("../../operations/deploy/apply.js");
       const { target, args } = await sharedWith(options);
       end(await applyCommand(terminal, { ...flags, ...target }, args));
     });
@@ -50,7 +50,7 @@ export function addReviewCommands(
     .option("--account <name>", "owner of the issue; default: the token's account")
     .option("--json", "print the result as JSON")
     .action(async (options: string[], flags: Partial<DriftFlags>) => {
-      const { driftCommand } = await import("../commands/drift.js");
+      const { driftCommand } = await import("../../operations/deploy/drift.js");
       const { target, args } = await sharedWith(options).catch(asFailedPreview);
       end(await driftCommand(terminal, { issue: false, ...flags, ...target }, args));
     });
@@ -61,7 +61,7 @@ export function addReviewCommands(
     .argument("<workflows...>", "names of their files, including that of this job")
     .option("--same-ref", "wait only for jobs of the same pull request or branch")
     .action(async (workflows: string[], flags: QueueFlags) => {
-      const { queue } = await import("../commands/queue.js");
+      const { queue } = await import("../../operations/forge/queue.js");
       end(await queue(terminal, workflows, flags));
     });
 }

@@ -2,7 +2,7 @@
 import { resolve } from "node:path";
 import { Argument, Option } from "commander";
 import type { Command } from "commander";
-import type { InitFlags } from "../init/request";
+import type { InitFlags } from "../../operations/setup/init/request";
 import type { CliContext } from "./invocation";
 import { collectOption, parsePositiveInt } from "./values";
 
@@ -34,7 +34,7 @@ export function addInitCommand(program: Command, { plain, end }: CliContext): vo
       // The directory may be missing, and a project in a parent directory is another one.
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
-      const { initCommand } = await import("../commands/init.js");
+      const { initCommand } = await import("../../operations/setup/init.js");
       end(await initCommand(plain, hosts, { ...flags, ...place }));
     });
 }
@@ -47,7 +47,7 @@ export function addGuestKeyCommand(program: Command, { terminal, shared, end }: 
     .option("--ssh", "print the public SSH key instead, as agenix needs it")
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
-      const { guestKeyCommand } = await import("../commands/guestKey.js");
+      const { guestKeyCommand } = await import("../../operations/machines/guestKey.js");
       end(
         await guestKeyCommand(terminal, vms, {
           ssh: false,
@@ -68,7 +68,7 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     .option("--no-tree", "do not read the GitOps tree")
     .option("--json", "print the result as JSON")
     .action(async (flags: { site?: string; flake: boolean; tree: boolean; json?: boolean }) => {
-      const { validateCommand } = await import("../commands/validate.js");
+      const { validateCommand } = await import("../../operations/setup/validate.js");
       end(await validateCommand(terminal, { ...flags, ...place() }));
     });
 
@@ -76,7 +76,7 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     .command("renew-workflows")
     .description("merge the changes of this version into your workflows; your edits stay")
     .action(async () => {
-      const { renewWorkflowsCommand } = await import("../commands/renewWorkflows.js");
+      const { renewWorkflowsCommand } = await import("../../operations/setup/renewWorkflows.js");
       end(await renewWorkflowsCommand(terminal, place().directory));
     });
 
@@ -87,7 +87,7 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     .option("--no-hosts", "only this machine")
     .option("--json", "print the result as JSON")
     .action(async (flags: { site?: string; hosts: boolean; json?: boolean }) => {
-      const { doctorCommand } = await import("../commands/doctor.js");
+      const { doctorCommand } = await import("../../operations/setup/doctor.js");
       end(await doctorCommand(terminal, { ...flags, ...place() }));
     });
 }
@@ -98,7 +98,7 @@ export function addCompletionCommands(program: Command, { plain }: CliContext): 
     .description("print the script that completes commands, VMs and stacks in a shell")
     .addArgument(new Argument("<shell>", "your shell").choices(["bash", "zsh", "fish"]))
     .action(async (shell: string) => {
-      const { shellCompletionScript } = await import("../commands/completion.js");
+      const { shellCompletionScript } = await import("../completion.js");
       plain.print(shellCompletionScript(shell).trimEnd());
     });
 
@@ -106,7 +106,7 @@ export function addCompletionCommands(program: Command, { plain }: CliContext): 
     .command("complete", { hidden: true })
     .argument("[words...]", "the command line up to the cursor, after --")
     .action(async (words: string[]) => {
-      const { listShellCompletions } = await import("../commands/completion.js");
+      const { listShellCompletions } = await import("../completion.js");
       for (const line of listShellCompletions(program, words)) plain.print(line);
     });
 }

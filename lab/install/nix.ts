@@ -1,7 +1,7 @@
 /** Nix on the operator's machine: the machine's own if the product supports it, or Debian's. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { MIN_NIX_VERSION, checkMinVersion, toolVersion } from "../../cli/doctor/local";
+import { MIN_NIX_VERSION, checkMinVersion, toolVersion } from "../../operations/setup/doctor/local";
 import { makeOnce } from "../../support/cache";
 import { SUITE, extractPackage, writeLaunchers } from "./debian";
 import { cacheDirectory } from "../paths";

@@ -61,7 +61,7 @@ export function commandOffers(checkout: string): Offers {
     .parse(load(checkout, "cli/program"));
   const { EXIT } = z
     .object({ EXIT: z.record(z.string(), z.number()) })
-    .parse(load(checkout, "cli/errors"));
+    .parse(load(checkout, "operations/terminal/errors"));
   const codes = Object.entries(EXIT).map(([name, code]) => [`exit ${name}`, `${code}`] as const);
   return Object.fromEntries([...offersOf(makeProgram({}, "0"), []), ...codes]);
 }

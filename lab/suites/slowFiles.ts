@@ -23,8 +23,8 @@ export const SLOW_FILES = [
   "scripts/takeover",
   "scripts/taps",
   "scripts/wipe",
-  "unit/cli/init/gitops",
-  "unit/cli/init/import",
+  "unit/operations/setup/init/gitops",
+  "unit/operations/setup/init/import",
   "unit/provider/resources/gitSeed/gitSeed",
   "unit/site/module/load",
 ].map((name) => `tests/${name}.test.ts`);

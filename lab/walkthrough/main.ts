@@ -5,7 +5,7 @@
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
-import { addPulumiToPath } from "../../cli/doctor/programs";
+import { addPulumiToPath } from "../../operations/terminal/programs";
 import { isOnPath } from "../../support/command";
 import { say, step } from "../../support/progress";
 import { Hypervisor } from "./hypervisor";

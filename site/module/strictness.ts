@@ -1,8 +1,8 @@
 /**
  * Refuses mistakes that would silently drop keys of a site, such as `protect` or a VM: a key that
  * is written twice, an imported name without a value, and the spread of what has no keys. They
- * are refused also without TypeScript. cli/typeCheck finds other mistakes. After an edit, rename
- * the cache in process.ts: jiti does not notice a changed plugin.
+ * are refused also without TypeScript. operations/stack/typeCheck finds other mistakes.
+ * After an edit, rename the cache in process.ts: jiti does not notice a changed plugin.
  */
 import type * as Babel from "@babel/core";
 import { RUN_CHECKS_GLOBAL as CHECKS } from "./runChecks";

@@ -80,7 +80,7 @@ test("the bundles of the program, the plugin and the CLI contain our libraries",
 
 test("the CLI contains neither Pulumi's SDK nor gRPC", () => {
   const modules = readFileSync(compiled("cli", "run.js"), "utf8").match(/^\/\/ \S+$/gm);
-  expect(modules).toContain("// cli/commands/validate.ts");
+  expect(modules).toContain("// operations/setup/validate.ts");
   expect(modules?.filter((one) => /@pulumi|@grpc/.test(one))).toEqual([]);
 });
 

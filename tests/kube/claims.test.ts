@@ -1,5 +1,5 @@
 /** The commands `claims` with the real K8up, restic and S3 server: claims/harness.ts. */
-import type { Terminal } from "../../cli/terminal";
+import type { Terminal } from "../../operations/terminal/terminal";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { testChoiceOfSnapshot } from "./claims/choice";
 import { testCopies } from "./claims/copies";
@@ -12,12 +12,12 @@ import { testRepository } from "./claims/repository";
 import { testPodSettings } from "./claims/settings";
 
 // There is no stack, and no worker to log in to.
-jest.mock("../../cli/state/selection", () => ({ resolveStack: () => ({}) }));
-jest.mock("../../cli/state/cluster", () => ({
+jest.mock("../../operations/pulumi/selection", () => ({ resolveStack: () => ({}) }));
+jest.mock("../../operations/stack/cluster", () => ({
   withStackCluster: (terminal: Terminal, _: unknown, work: (cluster: object) => unknown) =>
     work({ context: mockCluster.context(terminal) }),
 }));
-jest.mock("../../provider/appStatus", () => ({
+jest.mock("../../provider/survey/apps", () => ({
   isVolumeDataGone: (_: unknown, { metadata }: PersistentVolume) =>
     mockCluster.goneVolumes.has(metadata.name),
 }));

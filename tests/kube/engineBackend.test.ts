@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CopyStackBackend } from "../../cli/copy/backend";
-import { CopyLeases } from "../../cli/copy/leases";
-import { cancelKilledUpdate } from "../../cli/copy/recovery";
+import { CopyStackBackend } from "../../operations/lock/backend";
+import { CopyLeases } from "../../operations/copies/leases";
+import { cancelKilledUpdate } from "../../operations/lock/leftLocks";
 import { ensureEngine, pathWithEngine } from "../../lab/install/engine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-engine-"));

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import type { WireMap } from "../../base/wire";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { openWorkerDisks } from "../../provider/resources/member/workerDisks";
-import { readRetention } from "../../provider/resources/retention/released";
+import { readRetention } from "../../operations/stack/releasedVolumes";
 import { soakTest } from "../selection";
 import { Seeds, bound } from "./seeds";
 import { Storage, soon } from "./storage";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { installRemedy } from "../../cli/doctor/programs";
+import { installRemedy } from "../../operations/terminal/programs";
 import { checkout } from "../../lab/paths";
 import { blocks, section } from "../documents";
 

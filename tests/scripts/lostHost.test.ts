@@ -1,9 +1,9 @@
 /** What `status` and a preview say of a host that has lost its data, or returns with old VMs. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import { observeStack } from "../../cli/state/observe";
-import { parseProviderConfig } from "../../provider/operations";
-import { statusOf } from "../unit/cli/statusOf";
+import { observeStack } from "../../operations/status/observe";
+import { parseProviderConfig } from "../../provider/protocol/configuration";
+import { statusOf } from "../unit/operations/status/statusOf";
 import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
 
 useMovedVm();

@@ -2,8 +2,8 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
-import { guestKeyCommand } from "../../cli/commands/guestKey";
-import type { Terminal } from "../../cli/terminal";
+import { guestKeyCommand } from "../../operations/machines/guestKey";
+import type { Terminal } from "../../operations/terminal/terminal";
 import { GuestHostKey } from "../../contract/guestKey";
 import { errorText } from "../../base/errors";
 import { SecretValue } from "../../base/wire";

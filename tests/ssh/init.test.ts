@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseSurveyFacts } from "../../cli/init/facts";
-import { resolveHop, runSurvey } from "../../cli/init/ssh";
+import { parseSurveyFacts } from "../../operations/setup/init/facts";
+import { resolveHop, runSurvey } from "../../operations/setup/init/ssh";
 import { SSH_CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
 import { keygen, startSshd, type Sshd } from "./sshd";
 

@@ -12,6 +12,7 @@ const FOLDERS = [
   "contract",
   "evaluation",
   "gitops",
+  "operations",
   "provider",
   "site",
 ];
@@ -44,13 +45,13 @@ test("the product has no import circles", () => {
   expect(circlesOf(FOLDERS.flatMap(filesIn), importsOf)).toEqual([]);
 });
 
-test.each([
-  ["gitops/releases", /^gitops\/(?!releases\/|tree\/)/],
-  ["cli/loss", /^cli\/preview\//],
-])("%s does not import the folders that build on it", (folder, above) => {
-  const imported = filesIn(folder).flatMap(importsOf);
-  expect(imported.filter((file) => above.test(file))).toEqual([]);
-});
+test.each([["gitops/releases", /^gitops\/(?!releases\/|tree\/)/]])(
+  "%s does not import the folders that build on it",
+  (folder, above) => {
+    const imported = filesIn(folder).flatMap(importsOf);
+    expect(imported.filter((file) => above.test(file))).toEqual([]);
+  },
+);
 
 test("the check finds a circle that an import of a type closes", () => {
   const [wait, limit] = ["base/wait.ts", "base/limit.ts"];

@@ -5,8 +5,8 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { addTargetToCommands } from "../../base/advice";
-import { adviceTargetFor } from "../../cli/advice";
-import { addPulumiToPath } from "../../cli/doctor/programs";
+import { adviceTargetFor } from "../../operations/terminal/advice";
+import { addPulumiToPath } from "../../operations/terminal/programs";
 import { pulumiCommand } from "../../contract/commands";
 import { blocks, section } from "../documents";
 

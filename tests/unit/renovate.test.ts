@@ -1,7 +1,7 @@
 /** The regular expressions of the template's renovate.json. Renovate itself does not run here. */
 import { parse } from "yaml";
 import { z } from "zod";
-import { render } from "../../cli/init/siteText";
+import { render } from "../../operations/setup/init/siteText";
 import { read } from "../documents";
 
 const manager = z.object({

@@ -2,7 +2,7 @@
 import type { Command } from "commander";
 import { HELP_NOTES, fullCommandName, listHelpExamples } from "../../cli/help";
 import { makeProgram } from "../../cli/program";
-import { makeStdioTerminal } from "../../cli/terminal";
+import { makeStdioTerminal } from "../../operations/terminal/terminal";
 import { page, table } from "./markdown";
 
 const FINDINGS = "`findings`, each with `what` and `remedy`";

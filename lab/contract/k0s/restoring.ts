@@ -118,7 +118,7 @@ async function checkRestoredFiles(report: Report, a: Machine, archive: string): 
   await report.check("any file of pki and images is archived, and restored", () => {
     for (const name of ADDED_FILES) holds(existsSync(join(a.data, name)), name);
   });
-  // Our restore writes the archive anew: cli/backup/archive.ts.
+  // Our restore writes the archive anew: operations/backups/cluster/archive.ts.
   await report.check(
     "without entries for its directories, an archive does not unpack",
     async () => {

@@ -1,10 +1,10 @@
 /** Answers of survey.sh in the formats of the real programs, for checks and tests of init. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseSurveyFacts, type SurveyAnswer } from "../../../cli/init/facts";
-import type { NewHost } from "../../../cli/init/hosts";
-import { assignUplinks } from "../../../cli/init/lan";
-import type { Hop } from "../../../cli/init/ssh";
+import { parseSurveyFacts, type SurveyAnswer } from "../../../operations/setup/init/facts";
+import type { NewHost } from "../../../operations/setup/init/hosts";
+import { assignUplinks } from "../../../operations/setup/init/lan";
+import type { Hop } from "../../../operations/setup/init/ssh";
 import { labKey } from "../../machines/keys";
 import { labSource } from "../../paths";
 

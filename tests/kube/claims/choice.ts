@@ -2,7 +2,7 @@
 import { chmodSync, chownSync } from "node:fs";
 import { join } from "node:path";
 import { DAY_MS } from "../../../base/wait";
-import { renewBackupSchedule } from "../../../cli/claims/manifests";
+import { renewBackupSchedule } from "../../../operations/setup/backups/manifests";
 import { expectClaims } from "./harness";
 import { BackupNamespace, RELEASED_SCHEDULE, snapshotIds } from "./namespace";
 

@@ -7,12 +7,15 @@ import { cpSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { basename, join } from "node:path";
 import { z } from "zod";
-import { generateCheckObjects, readBackupTemplate } from "../../../cli/claims/manifests";
+import {
+  generateCheckObjects,
+  readBackupTemplate,
+} from "../../../operations/setup/backups/manifests";
 import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
 import { pvcApiPath } from "../../../clients/kube/volumes";
 import { assembleScript } from "../../../clients/ssh/script";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
-import { statusOf } from "../../unit/cli/statusOf";
+import { statusOf } from "../../unit/operations/status/statusOf";
 import { claimOf, claimSpec } from "../storage";
 import { backups, expectClaims } from "./harness";
 import { BackupNamespace, NEW_SCHEDULE } from "./namespace";

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 import { ensureDebianPackages } from "../../../lab/install/prerequisites";
-import { podApiPath, podsApiPath } from "../../../provider/claims/pods";
+import { podApiPath, podsApiPath } from "../../../operations/backups/claims/pods";
 import { run } from "../../../support/command";
 import { blocks, section } from "../../documents";
 import { soon } from "../storage";

@@ -10,10 +10,13 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
-import { generateOperatorObjects, readBackupTemplate } from "../../../cli/claims/manifests";
-import { exitCodeForError, messageWithRemedy } from "../../../cli/errors";
+import {
+  generateOperatorObjects,
+  readBackupTemplate,
+} from "../../../operations/setup/backups/manifests";
+import { exitCodeForError, messageWithRemedy } from "../../../operations/terminal/errors";
 import { makeProgram } from "../../../cli/program";
-import type { Terminal } from "../../../cli/terminal";
+import type { Terminal } from "../../../operations/terminal/terminal";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { withoutCommandMarks } from "../../../contract/commands";
@@ -22,7 +25,7 @@ import { ensureK8up, ensureRestic } from "../../../lab/kubernetes/backupPrograms
 import { ensureKubernetes } from "../../../lab/kubernetes/ensure";
 import { freePorts } from "../../../lab/machines/freePorts";
 import { objectStoreCommand } from "../../../lab/standIns/objectStore";
-import type { ClaimWork } from "../../../provider/operations";
+import type { ClaimWork } from "../../../operations/backups/claims/pods";
 import { startCluster } from "../cluster";
 import type { Cluster } from "../cluster";
 import { NODE, Storage, soon } from "../storage";

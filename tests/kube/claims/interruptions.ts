@@ -2,8 +2,9 @@
 import { errorText } from "../../../base/errors";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { claimsApiPath } from "../../../clients/kube/volumes";
-import { planClaimRestore, restoreClaims } from "../../../provider/operations";
-import type { ClaimRestorePlan } from "../../../provider/operations";
+import { planClaimRestore } from "../../../operations/backups/claims/plan";
+import { restoreClaims } from "../../../operations/backups/claims/restore";
+import type { ClaimRestorePlan } from "../../../operations/backups/claims/plan";
 import { backups } from "./harness";
 import { BackupNamespace } from "./namespace";
 

@@ -1,9 +1,12 @@
 /** The namespace of one test, with the objects that Flux would apply after `claims add-backups`. */
 import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { generateNamespaceObjects, newBackupSchedule } from "../../../cli/claims/manifests";
-import { parseBackupStore } from "../../../cli/claims/store";
-import { adviseOnMissingBackups } from "../../../cli/report/claims";
+import {
+  generateNamespaceObjects,
+  newBackupSchedule,
+} from "../../../operations/setup/backups/manifests";
+import { parseBackupStore } from "../../../operations/setup/backups/store";
+import { adviseOnMissingBackups } from "../../../operations/status/claimsText";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { K8UP_API, parseK8upRun } from "../../../clients/k8up/objects";
@@ -13,17 +16,17 @@ import { helmMerge } from "../../../contract/json";
 import type { JsonMap } from "../../../contract/json";
 import { checkout } from "../../../lab/paths";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
-import { selectBackupSchedules } from "../../../provider/claims/backup";
+import { selectBackupSchedules } from "../../../operations/backups/claims/backup";
 import {
   listK8upPods,
   podApiPath,
   podsApiPath,
   readPodProgress,
-} from "../../../provider/claims/pods";
+} from "../../../operations/backups/claims/pods";
 import { run } from "../../../support/command";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { BUCKET, backups, expectClaims } from "./harness";
-import { statusOf } from "../../unit/cli/statusOf";
+import { statusOf } from "../../unit/operations/status/statusOf";
 
 const FIXTURES = join(checkout, "tests", "fixtures", "claim-backups");
 const ORIGIN = "https://s3.example.org";

@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { DAY_MS } from "../../../base/wait";
 import { PV_API, getPvc, pvcApiPath } from "../../../clients/kube/volumes";
-import { backUpNamespace } from "../../../provider/claims/backup";
+import { backUpNamespace } from "../../../operations/backups/claims/backup";
 import { claimSpec, soon } from "../storage";
 import { TAINTED, backups, expectClaims } from "./harness";
 import { BackupNamespace, RELEASED_SCHEDULE, snapshotIds } from "./namespace";

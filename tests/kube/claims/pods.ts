@@ -15,7 +15,7 @@ import { pause } from "../../../base/wait";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
 import { getPvc } from "../../../clients/kube/volumes";
 import { THRIFTY_GO, testIdentity } from "../../../lab/kubernetes/apiServer";
-import { podApiPath } from "../../../provider/claims/pods";
+import { podApiPath } from "../../../operations/backups/claims/pods";
 import type { Storage } from "../storage";
 
 const many = <T extends z.ZodType>(item: T) => z.array(item).default([]);

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { listK8upPods } from "../../../provider/claims/pods";
+import { listK8upPods } from "../../../operations/backups/claims/pods";
 import { soon } from "../storage";
 import { backups, expectClaims } from "./harness";
 import { BackupNamespace } from "./namespace";

@@ -9,7 +9,7 @@ import { parseDocument } from "yaml";
 import { PV_API, getPersistentVolume } from "../../../clients/kube/volumes";
 import { CERTIFICATES, testIdentity } from "../../../lab/kubernetes/apiServer";
 import { freePorts } from "../../../lab/machines/freePorts";
-import { podsApiPath } from "../../../provider/claims/pods";
+import { podsApiPath } from "../../../operations/backups/claims/pods";
 import { claimSpec, podSpec, soon } from "../storage";
 import { TAINTED, backups } from "./harness";
 import { BackupNamespace, NEW_SCHEDULE } from "./namespace";

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { soakTest } from "../../selection";
-import type { Status } from "../../../cli/report/status";
+import type { Status } from "../../../operations/status/json";
 import { checkout } from "../../../lab/paths";
 import { journalEnd, mutations } from "../journal";
 import { MAIN, STACK, lab, on, program, pulumi, start, unreachableRoute, until, up } from "../lab";

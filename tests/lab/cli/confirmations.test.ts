@@ -124,7 +124,7 @@ test("destroy keeps to its stack if another one is selected as Pulumi starts", a
 const OF_PURGE: Change[] = ["the site protects all", "prod is selected", "an up takes old back"];
 const isChange = (name: string): name is Change => name in CHANGES;
 
-// CI has such changes without Pulumi: tests/scripts/remedies/destroy and tests/unit/cli/applyAsks.
+// CI has such changes without Pulumi: tests/scripts/remedies/destroy and the unit test applyAsks.
 describe.each(COMMANDS)("$words loses only what it has listed", (command) => {
   const moments = command.hasEngine ? [BEFORE_ANSWER, AT_ENGINE] : [BEFORE_ANSWER];
   const changes = command.hasEngine ? Object.keys(CHANGES).filter(isChange) : OF_PURGE;

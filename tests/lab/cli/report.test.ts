@@ -1,10 +1,10 @@
 /**
- * Reports of real previews. With RECORD_PREVIEWS=1 it also records them for tests/unit/cli, which
- * renders the recordings as comments.
+ * Reports of real previews. With RECORD_PREVIEWS=1 it also records them for the unit tests,
+ * which render the recordings as comments.
  */
 import { soakTest } from "../../selection";
-import { buildPreview } from "../../../cli/preview/build";
-import type { PreviewResult } from "../../../cli/preview/build";
+import { buildPreview } from "../../../operations/plan/build";
+import type { PreviewResult } from "../../../operations/plan/build";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
 /** A cluster comes into being once, comes back by itself, and ends: K0sCluster in the lab. */
-import { buildPreview } from "../../../cli/preview/build";
+import { buildPreview } from "../../../operations/plan/build";
 import { soakTest } from "../../selection";
 import {
   awaitK0sStatus,

@@ -7,7 +7,7 @@ import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { tryReadFile } from "../../../base/files";
-import { buildPreview } from "../../../cli/preview/build";
+import { buildPreview } from "../../../operations/plan/build";
 import { temporaryDirectory } from "../../../lab/stack/environment";
 import { readRecording } from "../../previewRecordings";
 import { soakTest } from "../../selection";

@@ -6,7 +6,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { EXIT } from "../../../cli/errors";
+import { EXIT } from "../../../operations/terminal/errors";
 import { ensureChartRepository } from "../../../lab/standIns/gitops";
 import { checkout } from "../../../lab/paths";
 import { Project } from "../../../lab/release/project";

@@ -1,16 +1,17 @@
 /** `destroy` and `purge` with the real scripts. The stack of site.ts takes the place of Pulumi. */
 import * as fs from "node:fs";
 import { urnPrefixForStack } from "../../../base/urn";
-import { destroyCommand } from "../../../cli/commands/destroy";
-import { purgeCommand } from "../../../cli/commands/purge";
-import { exitCodeForError, errorText } from "../../../cli/errors";
-import { runPulumiWithProgress } from "../../../cli/progress/engine";
-import { confirmByTypingName } from "../../../cli/question";
-import { readRecordedState, withStackHosts } from "../../../cli/state/state";
-import type { StackState } from "../../../cli/state/state";
-import type { Terminal } from "../../../cli/terminal";
+import { destroyCommand } from "../../../operations/erase/destroy";
+import { purgeCommand } from "../../../operations/erase/purge";
+import { exitCodeForError, errorText } from "../../../operations/terminal/errors";
+import { runPulumiWithProgress } from "../../../operations/plan/progress/engine";
+import { confirmByTypingName } from "../../../operations/terminal/question";
+import { readRecordedState, withStackHosts } from "../../../operations/stack/state";
+import type { StackState } from "../../../operations/stack/state";
+import type { Terminal } from "../../../operations/terminal/terminal";
 import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
-import { StackHosts, parseProviderConfig } from "../../../provider/operations";
+import { StackHosts } from "../../../operations/stack/stackHosts";
+import { parseProviderConfig } from "../../../provider/protocol/configuration";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
@@ -22,22 +23,22 @@ const mockSite: { hypervisors: object[]; vms: object[]; cluster: object; onDestr
   cluster: { name: "home" },
 };
 const mockRequireSameState = jest.fn();
-jest.mock("../../../cli/progress/engine", () => ({ runPulumiWithProgress: jest.fn() }));
-jest.mock("../../../cli/question", () => ({ confirmByTypingName: jest.fn() }));
-jest.mock("../../../cli/state/state", () => ({
+jest.mock("../../../operations/plan/progress/engine", () => ({ runPulumiWithProgress: jest.fn() }));
+jest.mock("../../../operations/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
+jest.mock("../../../operations/stack/state", () => ({
   withStackHosts: jest.fn(),
   readRecordedState: jest.fn(),
 }));
-jest.mock("../../../cli/state/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
-jest.mock("../../../cli/state/stackLock", () => ({ refuseLockedStack: jest.fn() }));
-jest.mock("../../../cli/state/site", () => ({ readSiteQuietly: () => mockSite }));
-jest.mock("../../../cli/state/pulumi", () => ({
-  ...jest.requireActual<object>("../../../cli/state/pulumi"),
+jest.mock("../../../operations/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
+jest.mock("../../../operations/pulumi/stackLock", () => ({ refuseLockedStack: jest.fn() }));
+jest.mock("../../../operations/stack/site", () => ({ readSiteQuietly: () => mockSite }));
+jest.mock("../../../operations/pulumi/runner", () => ({
+  ...jest.requireActual<object>("../../../operations/pulumi/runner"),
   watchState: () => mockRequireSameState,
 }));
 
 const realQuestion = jest.requireActual<{ confirmByTypingName: typeof confirmByTypingName }>(
-  "../../../cli/question",
+  "../../../operations/terminal/question",
 );
 
 useStack();

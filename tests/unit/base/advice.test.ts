@@ -7,11 +7,15 @@ import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../base/adviceFile";
 import { formatNoticeLine, silentLog, logWithStackName } from "../../../base/log";
 import { printable, toEngineText } from "../../../base/printable";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
-import { followAdviceFile, setAdviceTarget, withCliTarget } from "../../../cli/advice";
+import {
+  followAdviceFile,
+  setAdviceTarget,
+  withCliTarget,
+} from "../../../operations/terminal/advice";
 import { makeProgram } from "../../../cli/program";
-import { safeLine } from "../../../cli/report/escape";
-import { makeStdioTerminal, withCompletedCommands } from "../../../cli/terminal";
-import { wrapForTerminal } from "../../../cli/wrap";
+import { safeLine } from "../../../operations/terminal/escape";
+import { makeStdioTerminal, withCompletedCommands } from "../../../operations/terminal/terminal";
+import { wrapForTerminal } from "../../../operations/terminal/wrap";
 import { fillScriptCommands } from "../../../clients/ssh/scriptAdvice";
 import {
   COMMAND_MARK,

@@ -8,8 +8,8 @@ import {
   sweepPrivateDirectories,
 } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
-import { handleClosedTerminal, runInterruptibly } from "../../../cli/interrupt";
-import { startPulumi } from "../../../cli/state/pulumi";
+import { handleClosedTerminal, runInterruptibly } from "../../../operations/terminal/interrupt";
+import { startPulumi } from "../../../operations/pulumi/runner";
 import { checkout } from "../../../lab/paths";
 
 const afterSignal = (signal: string, first = "") =>

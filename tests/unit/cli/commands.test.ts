@@ -2,15 +2,15 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommanderError } from "commander";
-import { statusCommand } from "../../../cli/commands/status";
-import { validateCommand } from "../../../cli/commands/validate";
-import { derivePlanSigningKey } from "../../../cli/preview/planKey";
-import { makeStdioTerminal } from "../../../cli/terminal";
-import type { Terminal } from "../../../cli/terminal";
+import { statusCommand } from "../../../operations/status/command";
+import { validateCommand } from "../../../operations/setup/validate";
+import { derivePlanSigningKey } from "../../../operations/plan/planKey";
+import { makeStdioTerminal } from "../../../operations/terminal/terminal";
+import type { Terminal } from "../../../operations/terminal/terminal";
 import { NOTICES_FILE_ENV } from "../../../contract/notices";
-import { StackHosts } from "../../../provider/operations";
+import { StackHosts } from "../../../operations/stack/stackHosts";
 import { documented } from "../../troubleshooting";
-import { END, plain, refresh, said, step, urnOf } from "./eventLog";
+import { END, plain, refresh, said, step, urnOf } from "../operations/plan/eventLog";
 import { KEY, calls, forge, place, pulumiPreviews, run, useStandIns, vm } from "./standIns";
 
 useStandIns();

@@ -1,21 +1,21 @@
 /** With `--json`, stdout has one value, also if there are findings. */
 import { writeFileSync } from "node:fs";
-import { verifyBackup } from "../../../cli/backup/archive";
-import { CliError } from "../../../cli/errors";
+import { verifyBackup } from "../../../operations/backups/cluster/archive";
+import { CliError } from "../../../operations/terminal/errors";
 import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../cli/terminal";
+import { makeStdioTerminal } from "../../../operations/terminal/terminal";
 import { listBackups } from "../../../provider/backup/backups";
-import { runDailyCheck } from "../../../provider/claims/check";
-import { listBackupsOfClaim } from "../../../provider/claims/plan";
-import { END, refresh, step } from "./eventLog";
+import { runDailyCheck } from "../../../operations/backups/claims/check";
+import { listBackupsOfClaim } from "../../../operations/backups/claims/plan";
+import { END, refresh, step } from "../operations/plan/eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
 
 jest.mock("../../../provider/backup/backups");
-jest.mock("../../../cli/backup/archive");
-jest.mock("../../../provider/claims/check");
-jest.mock("../../../provider/claims/plan");
-jest.mock("../../../provider/resources/retention/released", () => ({
-  ...jest.requireActual<object>("../../../provider/resources/retention/released"),
+jest.mock("../../../operations/backups/cluster/archive");
+jest.mock("../../../operations/backups/claims/check");
+jest.mock("../../../operations/backups/claims/plan");
+jest.mock("../../../operations/stack/releasedVolumes", () => ({
+  ...jest.requireActual<object>("../../../operations/stack/releasedVolumes"),
   withClusterApi: (_call: unknown, _what: string, use: (api: object) => unknown) => use({}),
 }));
 useStandIns();

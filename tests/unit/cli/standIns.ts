@@ -3,10 +3,10 @@ import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { makeProgram } from "../../../cli/program";
-import type { Terminal } from "../../../cli/terminal";
+import type { Terminal } from "../../../operations/terminal/terminal";
 import { withoutCommandMarks } from "../../../contract/commands";
-import { FakeForge } from "./fakeForge";
-import { END, logOf, step } from "./eventLog";
+import { FakeForge } from "../operations/forge/fakeForge";
+import { END, logOf, step } from "../operations/plan/eventLog";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-cli-"));
 export const place = (name: string): string => join(directory, name);

@@ -2,8 +2,8 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { findMachineByName } from "../../../cli/state/machines";
-import { makeStdioTerminal } from "../../../cli/terminal";
+import { findMachineByName } from "../../../operations/stack/machines";
+import { makeStdioTerminal } from "../../../operations/terminal/terminal";
 import { readGuestKeySecrets } from "../../../components/guestKeys";
 import { withStackMacs } from "../../../components/macs";
 import { loadSite } from "../../../components/project/project";

@@ -3,10 +3,10 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { z } from "zod";
-import { verifyBackup } from "../../../cli/backup/archive";
-import { Forge } from "../../../cli/forge/api";
-import { findStackComment } from "../../../cli/forge/comments";
-import { derivePlanSigningKey } from "../../../cli/preview/planKey";
+import { verifyBackup } from "../../../operations/backups/cluster/archive";
+import { Forge } from "../../../operations/forge/api";
+import { findStackComment } from "../../../operations/forge/comments";
+import { derivePlanSigningKey } from "../../../operations/plan/planKey";
 import { machineFiles } from "../../../lab/release/machineFiles";
 import { checkOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
@@ -16,7 +16,7 @@ import { checkProviderConfig } from "../../../provider/protocol/configuration";
 import { RESOURCES_BY_TOKEN } from "../../../provider/resources";
 import { MANAGED_NODE_ANNOTATION } from "../../../provider/resources/k0sNode/labelsAndTaints";
 import { releasesWith, stateOf } from "../../releases";
-import { FakeForge } from "../cli/fakeForge";
+import { FakeForge } from "../operations/forge/fakeForge";
 import { decrypted } from "./age";
 
 const map = z.record(z.string(), z.unknown());

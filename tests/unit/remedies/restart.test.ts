@@ -1,7 +1,7 @@
 /** `restart` on the machines in memory: its order, its gates, and what it leaves alone. */
 import { errorText } from "../../../base/errors";
 import { KubeClient } from "../../../clients/kube/client";
-import { planRestart, restartVms } from "../../../provider/operations";
+import { planRestart, restartVms } from "../../../operations/machines/restartVms";
 import { Api } from "../../k0s/api";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";

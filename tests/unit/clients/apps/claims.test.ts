@@ -1,5 +1,5 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
-import { statusOf } from "../../cli/statusOf";
+import { statusOf } from "../../operations/status/statusOf";
 import { locateClaims } from "../../../../clients/apps/claims";
 import type { WorkerDisks } from "../../../../clients/apps/localData";
 import { listAllWorkloads } from "../../../../clients/apps/unready";

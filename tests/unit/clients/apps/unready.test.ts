@@ -1,5 +1,5 @@
 /** Which workloads are not ready and why, in the whole cluster and among the apps of a commit. */
-import { awaitReadyApps } from "../../../../cli/state/appAddresses";
+import { awaitReadyApps } from "../../../../operations/deploy/appAddresses";
 import { findWaitingApps } from "../../../../clients/apps/changed";
 import { findIdleServices } from "../../../../clients/apps/idle";
 import {

@@ -1,6 +1,6 @@
 /** `cluster.mirrors`, and the lines that `init` proposes for it. */
 import { parse } from "yaml";
-import { imageCacheProposal } from "../../../../cli/init/imageCache";
+import { imageCacheProposal } from "../../../../operations/setup/init/imageCache";
 import { renderSiteJson } from "../../../../site/siteJson";
 import { parseSite, plainLabSite } from "../../../siteFiles";
 import { faultsOf } from "../cases";

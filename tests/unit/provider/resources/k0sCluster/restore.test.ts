@@ -1,6 +1,6 @@
 /** When a backup is made by itself; which one may be restored, where, and beside which others. */
 import { Readable } from "node:stream";
-import { refuseRestoreWithQuorum } from "../../../../../cli/commands/restore";
+import { refuseRestoreWithQuorum } from "../../../../../operations/backups/cluster/restore";
 import { clusterConfigSchema } from "../../../../../contract/resources/config";
 import { K0sGuest } from "../../../../../clients/k0s/k0sGuest";
 import { ProviderError } from "../../../../../base/errors";

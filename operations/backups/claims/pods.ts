@@ -1,0 +1,115 @@
+/** What backups and restores of claims read of pods. */
+import { z } from "zod";
+import type { Call } from "../../../clients/host/operation";
+import { K8UP_JOB } from "../../../clients/k8up/objects";
+import { ApiFailure } from "../../../clients/kube/failure";
+import { isConditionTrue } from "../../../clients/kube/objectClient";
+import type { KubeObject, KubeRestClient } from "../../../clients/kube/objectClient";
+import { mainCauseOfPod } from "../../../clients/readiness/reasons";
+import { fromJson } from "../../../contract/json";
+
+/** The API of the cluster, and the limits and the progress of a command. */
+export interface ClaimWork {
+  objects: KubeRestClient;
+  call: Pick<Call, "deadline" | "signal" | "status">;
+  /** How long a pod may wait for its node, its volume and its image. */
+  podStartMs: number;
+}
+
+export const podsApiPath = (namespace: string): string => `/api/v1/namespaces/${namespace}/pods`;
+
+export const podApiPath = ({
+  metadata,
+}: {
+  metadata: { namespace: string; name: string };
+}): string => `${podsApiPath(metadata.namespace)}/${metadata.name}`;
+
+/** The pods of K8up, and ours. */
+export const listK8upPods = (objects: KubeRestClient, namespace: string): Promise<KubeObject[]> =>
+  objects.list(podsApiPath(namespace), { labelSelector: K8UP_JOB });
+
+const withClaims = z.object({
+  volumes: z
+    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
+    .default([]),
+});
+
+/** The names of the claims that a pod or its template mounts. */
+export const mountedClaims = ({ spec }: { spec?: unknown }): string[] =>
+  withClaims.parse(spec).volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+
+const status = z.object({
+  phase: z.string().default("Pending"),
+  containerStatuses: z
+    .array(
+      z.object({
+        restartCount: z.number().default(0),
+        state: z.object({ terminated: z.object({ exitCode: z.number() }).optional() }).optional(),
+      }),
+    )
+    .default([]),
+});
+
+export interface PodProgress {
+  phase: string;
+  restarts: number;
+  exitCode: number | undefined;
+}
+
+/** For a pod with one container. */
+export function readPodProgress(pod: KubeObject): PodProgress {
+  const { phase, containerStatuses } = status.parse(pod.status ?? {});
+  const [first] = containerStatuses;
+  return {
+    phase,
+    restarts: first?.restartCount ?? 0,
+    exitCode: first?.state?.terminated?.exitCode,
+  };
+}
+
+export const hasPodEnded = (pod: KubeObject): boolean =>
+  ["Succeeded", "Failed"].includes(readPodProgress(pod).phase);
+
+export const listWarningEvents = (
+  objects: KubeRestClient,
+  namespace: string,
+): Promise<KubeObject[]> =>
+  objects.list(`/api/v1/namespaces/${namespace}/events`, { fieldSelector: "type=Warning" });
+
+/** Empty if the container has no log, for example because it has not started. */
+export const readPodLog = (
+  objects: KubeRestClient,
+  pod: KubeObject,
+  query: string,
+): Promise<string> =>
+  objects.getText(`${podApiPath(pod)}/log?${query}`).catch((error: unknown) => {
+    if (error instanceof ApiFailure) return "";
+    throw error;
+  });
+
+/** An error in the output of `restic --json`. */
+const resticError = z.union([
+  z.object({ error: z.object({ message: z.string() }) }).transform(({ error }) => error),
+  z.object({ message: z.string(), code: z.number() }),
+]);
+/** claim-restic.sh prints it before each attempt. */
+const RESTORE_PASS = /^restoring$/m;
+const PLAIN_ERROR =
+  /(Fatal: |repository is already locked)[^\n\t]*|[^\n\t]*(returned|ignoring) error[^\n\t]*/;
+
+/**
+ * Why the pod has not succeeded: an error of restic, or what Kubernetes reports. Empty if it runs
+ * without an error.
+ */
+export async function explainResticPod(objects: KubeRestClient, pod: KubeObject): Promise<string> {
+  // A container that has just restarted has not failed yet.
+  for (const previous of ["false", "true"]) {
+    const log = await readPodLog(objects, pod, `tailLines=200&previous=${previous}`);
+    const ofLastPass = log.split(RESTORE_PASS).at(-1) ?? "";
+    const errors = ofLastPass.split("\n").flatMap((line) => fromJson(resticError, line) ?? []);
+    const fault = errors[0]?.message ?? PLAIN_ERROR.exec(ofLastPass)?.[0].replace(/(\\?"})+$/, "");
+    if (fault !== undefined) return fault.replace(/\n[^]*/, "");
+  }
+  if (isConditionTrue(pod, "Ready")) return "";
+  return mainCauseOfPod(pod, await listWarningEvents(objects, pod.metadata.namespace));
+}

@@ -1,0 +1,240 @@
+/**
+ * Gives claims new volumes with the data of their backups. No file of a present volume changes.
+ *
+ * The steps for shop/data:
+ * 1. Create the interim claim shop/restore-HASH, and let restic fill its volume.
+ * 2. Retain that volume, and mark it as filled for shop/data.
+ * 3. Delete the interim claim, and turn its volume into a released volume of shop/data.
+ * 4. Reattach it. That restarts the pods, and keeps the former volume.
+ * 5. Remove the mark.
+ *
+ * A repeated command continues with step 3 if it finds the mark. The app never sees a partial
+ * restore. Nothing that the tree states changes, so Flux has nothing to undo.
+ */
+import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
+import { sha256 } from "../../../base/hash";
+import { PollAgain, poll, within } from "../../../base/wait";
+import { K8UP_BACKUP } from "../../../clients/k8up/objects";
+import { ApiFailure } from "../../../clients/kube/failure";
+import type { KubeRequestSender } from "../../../clients/kube/objectClient";
+import {
+  PV_API,
+  claimsApiPath,
+  getPersistentVolume,
+  getPvc,
+  isVolumeReleased,
+  patchObject,
+  pvApiPath,
+  pvcApiPath,
+  pvcTitle,
+} from "../../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import {
+  CLAIM_DATA_SINCE,
+  RESTORED_SNAPSHOT,
+  RESTORED_WITHOUT,
+  RESTORING_CLAIM,
+} from "../../../contract/claimBackups";
+import { ownCommand } from "../../../contract/commands";
+import { setRetainPolicy } from "../../../provider/resources/retention/retain";
+import { reattachVolume } from "../volumes/reattach";
+import type { PodUsingPvc, ReattachResult } from "../volumes/reattach";
+import { findAppOfClaim, placeRestoringPod } from "./placement";
+import { markClaimAccepted } from "./plan";
+import type { ClaimRestorePlan } from "./plan";
+import { podsApiPath } from "./pods";
+import type { ClaimWork } from "./pods";
+import { restoreWithRestic } from "./restic";
+import type { RestoreLosses } from "./restic";
+
+const RELEASE_SECONDS = 300;
+const REPEAT = "No volume is lost. Repeat the command to continue.";
+
+export interface ClaimRestoreDialog {
+  /** Called for a damaged backup. Throws to refuse the rest of it. */
+  confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>;
+  /** Called for a claim that stays as it is. The others go on, unless it throws. */
+  onFailure: (error: ProviderError) => void;
+}
+
+export interface RestoredClaim extends ReattachResult {
+  /** The number of files and directories that its backup had lost. */
+  lost: number;
+}
+
+/** Fills all volumes, and then attaches them together, because one app may have several. */
+export async function restoreClaims(
+  api: KubeRequestSender,
+  work: ClaimWork,
+  plans: readonly ClaimRestorePlan[],
+  dialog: ClaimRestoreDialog,
+): Promise<RestoredClaim[]> {
+  const volumes = new Map<ClaimRestorePlan, string>();
+  for (const plan of plans) {
+    try {
+      const volume = await fillVolume(work, plan, dialog);
+      await releaseToClaim(work, plan.name, volume);
+      volumes.set(plan, volume);
+    } catch (error) {
+      if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
+      dialog.onFailure(error);
+    }
+  }
+  // An app must not start with only some of its claims restored.
+  const failed = plans.filter((plan) => !volumes.has(plan));
+  for (const { name } of failed) {
+    const { claims } = await findAppOfClaim(work.objects, name);
+    for (const plan of volumes.keys()) {
+      if (plan.name.namespace !== name.namespace || !claims.includes(plan.name.name)) continue;
+      volumes.delete(plan);
+      failed.push(plan);
+      dialog.onFailure(heldBackError(plan.name, name));
+    }
+  }
+  const attaching = [...volumes].map(([plan, volume]) => attach(api, work, plan, volume));
+  // The failure of one must not leave another claim deleted.
+  await Promise.allSettled(attaching);
+  return Promise.all(attaching);
+}
+
+const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
+  new ProviderError(
+    "operation",
+    `${pvcTitle(claim)} is unchanged, because its app also needs ${pvcTitle(failed)}`,
+    "Its new volume is ready. Repeat the command for both, or take only this one:\n    " +
+      ownCommand(`claims restore ${pvcTitle(claim)}`),
+  );
+
+const interimName = ({ namespace, name }: PvcName): PvcName => ({
+  namespace,
+  name: `restore-${sha256(name).slice(0, 10)}`,
+});
+
+export const isInterimClaim = ({ name }: PvcName): boolean => /^restore-[\da-f]{10}$/.test(name);
+
+/** Steps 1 and 2. Returns the name of the volume. */
+async function fillVolume(
+  work: ClaimWork,
+  { name, source }: ClaimRestorePlan,
+  dialog: ClaimRestoreDialog,
+): Promise<string> {
+  if ("filled" in source) return source.filled;
+  const { objects } = work;
+  await ensureInterim(work, source.like);
+  const into = await requireInterim(work, name);
+  const snapshot = source.snapshot.id;
+  // The volume of an interrupted restore has its node already.
+  const placement = await placeRestoringPod(objects, name, into.spec.volumeName);
+  const lost = await restoreWithRestic(work, source.access, {
+    claim: name,
+    snapshot,
+    into,
+    placement,
+    confirmLosses: (losses) => dialog.confirmLosses(name, losses),
+  });
+  const { volumeName } = (await requireInterim(work, name)).spec;
+  const marks = {
+    [RESTORING_CLAIM]: pvcTitle(name),
+    [RESTORED_SNAPSHOT]: snapshot,
+    ...(lost > 0 && { [RESTORED_WITHOUT]: String(lost) }),
+  };
+  await setRetainPolicy(objects, await requireVolume(work, volumeName), marks);
+  return volumeName;
+}
+
+async function ensureInterim({ objects }: ClaimWork, { metadata, spec }: KubePvc): Promise<void> {
+  const interim = interimName(metadata);
+  if ((await getPvc(objects, interim)) !== undefined) return;
+  const { accessModes, resources, storageClassName } = spec;
+  const annotations = { [RESTORING_CLAIM]: pvcTitle(metadata), [K8UP_BACKUP]: "false" };
+  try {
+    await objects.create(claimsApiPath(interim.namespace), {
+      metadata: { ...interim, annotations },
+      spec: { accessModes, resources, storageClassName },
+    });
+  } catch (error) {
+    if (!(error instanceof ApiFailure) || error.code !== 403) throw error;
+    throw new ProviderError(
+      "operation",
+      `${pvcTitle(metadata)} cannot get a new volume: ${error.message}`,
+      "A restore needs a second claim of the same size while it runs. Allow that, for example " +
+        "in the ResourceQuota, and repeat the command.",
+    );
+  }
+}
+
+async function requireInterim({ objects }: ClaimWork, name: PvcName): Promise<KubePvc> {
+  const interim = await getPvc(objects, interimName(name));
+  if (interim?.metadata.annotations[RESTORING_CLAIM] === pvcTitle(name)) return interim;
+  const what = `the claim ${pvcTitle(interimName(name))} is gone, or no restore has made it`;
+  throw new ProviderError("foreign", what, "Repeat the command when no claim has that name.");
+}
+
+async function requireVolume({ objects }: ClaimWork, name: string): Promise<PersistentVolume> {
+  const volume = await getPersistentVolume(objects, name);
+  if (volume !== undefined) return volume;
+  throw new ProviderError("operation", `the new volume ${name} was deleted`, "Repeat the command.");
+}
+
+/** Step 3. */
+function releaseToClaim(work: ClaimWork, name: PvcName, volumeName: string): Promise<void> {
+  const { objects, call } = work;
+  const interim = interimName(name);
+  const podPath = `${podsApiPath(interim.namespace)}/${interim.name}`;
+  const pace = { ...within(call, RELEASE_SECONDS), name: pvcTitle(name), pauseMs: 250 };
+  return poll(pace, async () => {
+    const volume = await requireVolume(work, volumeName);
+    const { claimRef } = volume.spec;
+    if (claimRef.name !== interim.name) return undefined;
+    if (isVolumeReleased(volume)) {
+      // It stays released, because no claim has the UID that it refers to.
+      await patchObject(objects, pvApiPath(volume), { spec: { claimRef: { name: name.name } } });
+      return undefined;
+    }
+    const pod = await objects.get(podPath);
+    if (pod !== undefined) await objects.delete(podPath, pod.metadata.uid);
+    await objects.delete(pvcApiPath(interim), claimRef.uid);
+    const what = `timed out waiting for the end of the claim ${pvcTitle(interim)}`;
+    return new PollAgain(new ProviderError("deadline", what, REPEAT));
+  });
+}
+
+/** Steps 4 and 5. */
+async function attach(
+  api: KubeRequestSender,
+  work: ClaimWork,
+  plan: ClaimRestorePlan,
+  volume: string,
+): Promise<RestoredClaim> {
+  const { objects, call } = work;
+  const current = await getPvc(objects, plan.name);
+  const listed = plan.claim?.metadata;
+  if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {
+    throw new UnconfirmedLoss(`the claim ${pvcTitle(plan.name)} has changed since the question`);
+  }
+  // A controller may have replaced its pods meanwhile. Any other pod would not come back.
+  const confirm = (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
+    const other = pods.find(
+      ({ uid, controller }) =>
+        controller === undefined && !plan.pods.some((one) => one.uid === uid),
+    );
+    if (other === undefined) return Promise.resolve();
+    throw new UnconfirmedLoss(`the pod ${other.name} uses the claim ${claim}, but was not listed`);
+  };
+  const result = await reattachVolume(api, call, { name: volume, confirm, status: call.status });
+  const bound = await getPvc(objects, plan.name);
+  if (!result.isBound || bound === undefined) {
+    const what = `the restored volume waits for the claim ${result.claim}, which does not exist`;
+    const remedy = `Commit that claim, and run ${ownCommand("up")}. Then repeat the command.`;
+    throw new ProviderError("input", what, remedy);
+  }
+  await markClaimAccepted(work, plan.name);
+  const annotations = {
+    [RESTORING_CLAIM]: null,
+    [CLAIM_DATA_SINCE]: bound.metadata.creationTimestamp,
+  };
+  const { metadata } = await patchObject(objects, `${PV_API}/${volume}`, {
+    metadata: { annotations },
+  });
+  return { ...result, lost: Number(metadata.annotations[RESTORED_WITHOUT] ?? 0) };
+}

@@ -1,0 +1,178 @@
+/** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
+import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
+import { resolve } from "node:path";
+import { shellWord } from "../../../base/shell";
+import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
+import { ownCommand } from "../../../contract/commands";
+import { plural } from "../../../contract/plural";
+import { BYTES_PER_MIB } from "../../../contract/sizes";
+import { backUpCluster, fetchBackup, listBackups } from "../../../provider/backup/backups";
+import type { ClusterBackup, BackupListing } from "../../../provider/backup/backups";
+import type { Context } from "../../../provider/lifecycle/resource";
+import { noClusterError, withStackCluster } from "../../stack/cluster";
+import type { StackFlags } from "../../stack/state";
+import { CliError, EXIT, errorText, isFindingError } from "../../terminal/errors";
+import type { ExitCode } from "../../terminal/errors";
+import { printJson } from "../../terminal/json";
+import type { JsonFlag } from "../../terminal/json";
+import type { Terminal } from "../../terminal/terminal";
+import { moveFileAside, tempPathBeside } from "../../terminal/userFile";
+import { verifyBackup } from "./archive";
+import type { Sealed, VerifiedBackup } from "./archive";
+
+/** How a backup begins. A fetch may replace an earlier one. */
+const AGE_HEADER = "age-encryption.org/v1\n";
+
+export function backupCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context, caFingerprint }) => {
+    if (caFingerprint === undefined) throw noClusterError();
+    return (await backUpClusterAndReport(terminal, context)) ? EXIT.done : EXIT.findings;
+  });
+}
+
+/** Returns whether the backup has reached each place that should have it. */
+export async function backUpClusterAndReport(
+  terminal: Terminal,
+  context: Context,
+): Promise<boolean> {
+  const made = await backUpCluster(context.pool, context);
+  terminal.print(`${made.name} (${mebibytes(made.bytes)}) is on ${made.hosts.join(" and ")}`);
+  for (const [host, reason] of made.uncopied) {
+    terminal.note(`nothing was copied from or to ${host}: ${reason}`);
+  }
+  const isStored = await reportUpload(terminal, context, made.name);
+  return made.uncopied.size === 0 && isStored;
+}
+
+/** Returns false if the controller has failed to send the backup to the store, or to prune. */
+async function reportUpload(terminal: Terminal, context: Context, name: string): Promise<boolean> {
+  const objects = context.pool.cluster().objects(context);
+  const upload = await observeDailyCheck(objects).then(
+    (check) => check?.upload,
+    (error: unknown) => terminal.note(`whether a store has it is unknown: ${errorText(error)}`),
+  );
+  if (upload?.name !== name) return true;
+  if (upload.fault === "") terminal.print("The store has it too.");
+  else terminal.note(`the upload to the store has failed: ${upload.fault}`);
+  if (upload.pruneFault)
+    terminal.note(`the pruning of older backups has failed: ${upload.pruneFault}`);
+  return upload.fault === "" && !upload.pruneFault;
+}
+
+export function backupListCommand(
+  terminal: Terminal,
+  flags: StackFlags & JsonFlag,
+): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context }) => {
+    const { backups, unread } = await listBackups(context.pool, context);
+    if (flags.json) printJson(terminal, { backups, unread: Object.fromEntries(unread) });
+    else for (const one of backups) terminal.print(backupRow(one));
+    if (backups.length === 0)
+      terminal.note(`There is no backup. Make one: ${ownCommand("backup")}`);
+    for (const [host, reason] of unread) terminal.note(`not read: ${host}: ${reason}`);
+    return unread.size === 0 ? EXIT.done : EXIT.findings;
+  });
+}
+
+const backupRow = ({ name, bytes, hosts }: ClusterBackup): string =>
+  `${name}  ${mebibytes(bytes).padStart(9)}  ${hosts.join(", ")}`;
+
+export interface BackupFetchFlags extends StackFlags {
+  /** Default: the name of the backup, in the current directory. */
+  output?: string;
+}
+
+/** Copies a backup to this machine. `name`: as `backup list` shows it. Default: the newest. */
+export function backupFetchCommand(
+  terminal: Terminal,
+  name: string | undefined,
+  flags: BackupFetchFlags,
+): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context }) => {
+    const found = choose(await listBackups(context.pool, context), name);
+    const path = resolve(flags.output ?? found.name);
+    const part = tempPathBeside(path);
+    const fd = openPrivately(part);
+    try {
+      const target = createWriteStream(part, { fd });
+      await fetchBackup(context.pool, context, found, target);
+      moveFileAside(terminal, path, (head) => head.startsWith(AGE_HEADER));
+      renameSync(part, path);
+    } finally {
+      rmSync(part, { force: true });
+    }
+    terminal.print(`${path} is written. Check it with a recipient's key: ${backupCheckHint(path)}`);
+    return EXIT.done;
+  });
+}
+
+/** Without a name, throws if a hypervisor that was not read may have a newer backup. */
+function choose({ backups, unread }: BackupListing, name: string | undefined): ClusterBackup {
+  const found = backups.findLast((one) => name === undefined || one.name === name);
+  const away = unread.size === 0 ? "" : `; not read: ${[...unread.keys()].join(", ")}`;
+  if (found === undefined) {
+    throw new CliError(
+      `there is no backup${name === undefined ? "" : ` ${name}`}${away}`,
+      EXIT.failed,
+      `${ownCommand("backup list")} shows all.`,
+    );
+  }
+  if (name !== undefined || unread.size === 0) return found;
+  throw new CliError(
+    `there may be a newer backup than ${found.name}${away}`,
+    EXIT.failed,
+    `To fetch this one all the same: ${ownCommand(`backup fetch ${found.name}`)}`,
+  );
+}
+
+/**
+ * Opens the file at once. A stream would report a wrong path only later, when nothing listens to
+ * its errors yet.
+ */
+function openPrivately(file: string): number {
+  try {
+    return openSync(file, "wx", 0o600);
+  } catch (error) {
+    const remedy = "Pass a file in a directory that exists and is writable: -o FILE";
+    throw new CliError(`cannot write the backup: ${errorText(error)}`, EXIT.failed, remedy);
+  }
+}
+
+export const backupCheckHint = (file: string): string =>
+  ownCommand(`backup verify ${shellWord(file)} --identity KEYFILE`);
+
+/** Checks that a cluster can be restored from the backup. Contacts no host. */
+export async function backupVerifyCommand(
+  terminal: Terminal,
+  sealed: Sealed,
+  { json }: JsonFlag,
+): Promise<ExitCode> {
+  const { file } = sealed;
+  try {
+    const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
+    const { cluster, caFingerprint, address, made, snapshotBytes } = verified;
+    const backup = { cluster, caFingerprint, address, made, snapshotBytes };
+    if (json) printJson(terminal, { file, backup, findings: [] });
+    else terminal.print(`${file} is whole: ${describeBackup(verified)}`);
+    return EXIT.done;
+  } catch (error) {
+    if (!json || !isFindingError(error)) throw error;
+    const findings = [{ what: error.message, remedy: error.remedy ?? "" }];
+    printJson(terminal, { file, backup: null, findings });
+    return EXIT.findings;
+  }
+}
+
+export const describeBackup = (verified: VerifiedBackup): string =>
+  `the cluster ${verified.cluster} with the CA ${verified.caFingerprint}, made by the controller ` +
+  `at ${verified.address} on ${backupTime(verified)}, ${mebibytes(verified.snapshotBytes)} of etcd`;
+
+/** `2026-12-20 20:51 UTC (3 days ago)` */
+export function backupTime({ made }: Pick<VerifiedBackup, "made">): string {
+  const hours = Math.max(0, Math.floor((Date.now() - made.getTime()) / 3_600_000));
+  const [count, unit] = hours < 48 ? [hours, "hour"] : [Math.floor(hours / 24), "day"];
+  const time = made.toISOString().slice(0, 16).replace("T", " ");
+  return `${time} UTC (${plural(count, unit)} ago)`;
+}
+
+const mebibytes = (bytes: number): string => `${(bytes / BYTES_PER_MIB).toFixed(1)} MiB`;

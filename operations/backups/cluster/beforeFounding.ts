@@ -1,0 +1,54 @@
+/** Warns before `up` founds a new cluster for a site whose last one has left backups. */
+import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { BACKUP_PATH_SETTING } from "../../../contract/claimBackups";
+import { ownCommand } from "../../../contract/commands";
+import { openSiteToRecover, withSiteHosts } from "../../recover/site";
+import { readSiteQuietly } from "../../stack/site";
+import type { StackFlags } from "../../stack/state";
+import { readTreeOffline } from "../../stack/tree";
+import { errorText } from "../../terminal/errors";
+import { runInterruptibly } from "../../terminal/interrupt";
+import type { Terminal } from "../../terminal/terminal";
+import { findClusterBackups, listClaimBackupsInStores } from "./search";
+import type { BackupSearch } from "./search";
+
+export async function warnOfBackupsBeforeFounding(
+  terminal: Terminal,
+  flags: StackFlags,
+): Promise<void> {
+  // A program can have a site that only it can load.
+  const model = await readSiteQuietly(terminal, flags).catch(() => undefined);
+  if (model?.cluster === undefined || model.copies !== undefined) return;
+  const { gitOps } = model;
+  const hasStore = gitOps !== undefined && BACKUP_PATH_SETTING in gitOps.settings;
+  if (model.cluster.backup === undefined && !hasStore) return;
+
+  const look = async (scratch: string, signal: AbortSignal): Promise<string | undefined> => {
+    const objects = hasStore ? (await readTreeOffline(gitOps, model, flags)).read.objects : [];
+    const search: BackupSearch = { objects, scratch, signal, skipsUnreadable: true, remarks: [] };
+    const site = await openSiteToRecover({ terminal, flags, model, signal });
+    const [newest] = await withSiteHosts(site, (context) => findClusterBackups(context, search));
+    if (newest !== undefined)
+      return `the backup ${newest.name} of an earlier one is ${newest.place}`;
+    if (
+      search.remarks.length === 0 &&
+      (await listClaimBackupsInStores(search)).snapshots.size > 0
+    ) {
+      return "the store has backups of the claims of an earlier one";
+    }
+    return search.remarks[0] && `an earlier one may have backups. ${search.remarks[0]}`;
+  };
+  const finding = await terminal.during("looking for backups", () =>
+    runInterruptibly((signal) =>
+      withPrivateDirectory((scratch) => look(scratch, signal)).catch((error: unknown) => {
+        signal.throwIfAborted();
+        return `an earlier one may have backups: ${errorText(error)}`;
+      }),
+    ),
+  );
+  if (finding === undefined) return;
+  terminal.note(
+    `warning: this plan creates a new, empty cluster, but ${finding}.\n` +
+      `  To get that cluster and its data back, run this instead: ${ownCommand("recover")}`,
+  );
+}

@@ -1,0 +1,206 @@
+/** Finds the backups on the hosts and in the store, and opens them. Changes nothing. */
+import { createWriteStream, existsSync, writeFileSync } from "node:fs";
+import { copyFile } from "node:fs/promises";
+import { basename, join } from "node:path";
+import { readClaimRecords } from "../../../clients/k8up/receipts";
+import type { ClaimSnapshot, StoredSnapshot } from "../../../clients/k8up/receipts";
+import { getOrCreate } from "../../../contract/collections";
+import type { TreeObject } from "../../../gitops/tree/objects";
+import { fetchBackup, listBackups } from "../../../provider/backup/backups";
+import type { Context } from "../../../provider/lifecycle/resource";
+import { refuseRecovery } from "../../recover/losses";
+import { CliError, EXIT, errorText } from "../../terminal/errors";
+import { xdgConfigHome } from "../../terminal/passphrase";
+import { BackupKeyError, verifyBackup } from "./archive";
+import type { Sealed, VerifiedBackup } from "./archive";
+import { chooseClusterLine } from "./lines";
+import type { ClusterBackupName } from "./lines";
+import { ResticReader, findClaimStores, findClusterStore } from "./store";
+
+export interface BackupSearch {
+  /** Those of the GitOps tree. */
+  objects: readonly TreeObject[];
+  /** The stack's key. */
+  ageKey?: string | undefined;
+  scratch: string;
+  signal: AbortSignal;
+  /** Goes on without what cannot be opened. */
+  skipsUnreadable: boolean;
+  /** Gets a line for each backup that is passed over. */
+  remarks: string[];
+}
+
+export interface ClusterBackupSource extends ClusterBackupName {
+  /** `on hv1` */
+  place: string;
+  fetch: (file: string) => Promise<void>;
+}
+
+export interface OpenedClusterBackup {
+  sealed: Sealed;
+  verified: VerifiedBackup;
+  place: string;
+}
+
+/** What cannot be read is not absent. So only the user may go on without it. */
+function passOver(search: BackupSearch, error: unknown, remedy?: string): void {
+  search.signal.throwIfAborted();
+  if (search.skipsUnreadable) {
+    search.remarks.push(`Passed over: ${errorText(error)}`);
+    return;
+  }
+  const own = remedy ?? (error instanceof CliError ? error.remedy : undefined);
+  refuseRecovery(
+    errorText(error),
+    `${own ?? "Correct that, and repeat the command."}\n  ` +
+      "To go on without these backups, add --skip-unreadable.",
+  );
+}
+
+/** The newest first. A backup that is in several places is listed for each. */
+export async function findClusterBackups(
+  context: Context,
+  search: BackupSearch,
+): Promise<ClusterBackupSource[]> {
+  const { backups, unread } = await listBackups(context.pool, context);
+  for (const [host, why] of unread)
+    passOver(search, `the backups on ${host} are not listed: ${why}`);
+  const sources: ClusterBackupSource[] = backups.flatMap((backup) =>
+    backup.hosts.map((host) => ({
+      name: backup.name,
+      place: `on ${host}`,
+      fetch: (file: string) =>
+        fetchBackup(context.pool, context, { ...backup, hosts: [host] }, createWriteStream(file)),
+    })),
+  );
+  try {
+    const store = await findClusterStore(search.objects);
+    if (store !== undefined) {
+      const reader = await ResticReader.open(search.objects, store, search);
+      for (const snapshot of await reader.listSnapshots()) {
+        const name = basename(snapshot.paths[0] ?? "");
+        sources.push({
+          name,
+          identity: snapshot.hostname,
+          place: "in the store",
+          fetch: (to) => reader.download(snapshot, to),
+        });
+      }
+    }
+  } catch (error) {
+    passOver(search, error);
+  }
+  return sources.sort((a, b) => b.name.localeCompare(a.name));
+}
+
+/** The backups to try, the best first. `given`: the user's choice, as a file or a name. */
+export async function listClusterBackupsToTry(
+  context: Context,
+  search: BackupSearch,
+  given: string | undefined,
+): Promise<ClusterBackupSource[]> {
+  const isFile = given !== undefined && existsSync(given);
+  const all = isFile ? [] : await findClusterBackups(context, search);
+  if (given !== undefined) {
+    const named = all.filter(({ name }) => name === given);
+    const fetch = (copy: string): Promise<void> => copyFile(given, copy);
+    return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
+  }
+  const { own, remark } = chooseClusterLine(all);
+  if (remark !== undefined) search.remarks.push(remark);
+  return own;
+}
+
+/** The files with the keys to try: the given one, the stack's own, and that of the manual. */
+export function findBackupIdentities(scratch: string, ageKey?: string, given?: string): string[] {
+  const ofStack = join(scratch, "ageKey");
+  if (ageKey !== undefined) writeFileSync(ofStack, `${ageKey}\n`, { mode: 0o600 });
+  const usual = [ofStack, join(xdgConfigHome(), "pulumi-microvm", "backup-key.txt")];
+  return [...(given === undefined ? [] : [given]), ...usual.filter((file) => existsSync(file))];
+}
+
+export interface WantedCluster {
+  name: string;
+  /** Undefined if nothing is left that knows it. */
+  caFingerprint: string | undefined;
+  identities: readonly string[];
+}
+
+/** Reads the backups until one is whole, and of the wanted cluster. */
+export async function openNewestClusterBackup(
+  sources: readonly ClusterBackupSource[],
+  wanted: WantedCluster,
+  search: BackupSearch,
+): Promise<OpenedClusterBackup | undefined> {
+  const file = join(search.scratch, "cluster.tar.gz.age");
+  for (const { name, place, fetch } of sources) {
+    const title = `the backup ${name} ${place}`;
+    try {
+      await fetch(file);
+      const { sealed, verified } = await verifyWithAnyKey(file, wanted.identities);
+      const { cluster, caFingerprint } = verified;
+      const isWanted = caFingerprint === (wanted.caFingerprint ?? caFingerprint);
+      if (cluster === wanted.name && isWanted) return { sealed, verified, place };
+      search.remarks.push(`Passed over: the backups of the cluster with the CA ${caFingerprint}`);
+    } catch (error) {
+      const what = errorText(error).replaceAll(file, title);
+      const remedy = "Add the key of a recipient: --identity KEYFILE";
+      const isDamaged = error instanceof CliError && error.exitCode === EXIT.findings;
+      if (error instanceof BackupKeyError) passOver(search, what, remedy);
+      else if (isDamaged) search.remarks.push(`Passed over: ${what}`);
+      else passOver(search, error);
+    }
+  }
+  return undefined;
+}
+
+async function verifyWithAnyKey(
+  file: string,
+  identities: readonly string[],
+): Promise<Omit<OpenedClusterBackup, "place">> {
+  for (const identity of identities) {
+    try {
+      return { sealed: { file, identity }, verified: await verifyBackup({ file, identity }) };
+    } catch (error) {
+      if (!(error instanceof BackupKeyError && error.isOtherKey)) throw error;
+    }
+  }
+  throw new BackupKeyError(`no key of the stack or of this machine opens ${file}`, "", true);
+}
+
+export interface ClaimBackupsInStores {
+  /** By NAMESPACE/NAME, the oldest first. */
+  snapshots: Map<string, ClaimSnapshot[]>;
+  /** The namespaces whose backups were listed, and those whose were not. */
+  opened: string[];
+  unopened: string[];
+}
+
+export async function listClaimBackupsInStores(
+  search: BackupSearch,
+): Promise<ClaimBackupsInStores> {
+  const found: ClaimBackupsInStores = { snapshots: new Map(), opened: [], unopened: [] };
+  const lists = new Map<string | undefined, Promise<StoredSnapshot[]>>();
+  for (const store of await findClaimStores(search.objects)) {
+    const { namespace, access } = store;
+    try {
+      const all = await getOrCreate(lists, access?.repository, async () =>
+        (await ResticReader.open(search.objects, store, search)).listSnapshots(),
+      );
+      const own = all
+        .filter(({ hostname }) => hostname === namespace)
+        .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+      const names = own.flatMap(
+        ({ paths }) => /^\/data\/([\w.-]+)$/.exec(paths[0] ?? "")?.[1] ?? [],
+      );
+      for (const name of new Set(names)) {
+        found.snapshots.set(`${namespace}/${name}`, readClaimRecords(own, name).snapshots);
+      }
+      found.opened.push(namespace);
+    } catch (error) {
+      passOver(search, error);
+      found.unopened.push(namespace);
+    }
+  }
+  return found;
+}

@@ -1,0 +1,73 @@
+/** `pulumi-microvm reattach NAME`: gives a released volume or a directory back to its claim. */
+import { parseUrn } from "../../../base/urn";
+import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { ownCommand } from "../../../contract/commands";
+import { list } from "../../../contract/plural";
+import { isVolumeDataGone } from "../../../provider/survey/apps";
+import { withStackCluster } from "../../stack/cluster";
+import { withClusterApi } from "../../stack/releasedVolumes";
+import type { StackFlags } from "../../stack/state";
+import { CliError, EXIT } from "../../terminal/errors";
+import type { ExitCode } from "../../terminal/errors";
+import { ask } from "../../terminal/question";
+import type { Terminal } from "../../terminal/terminal";
+import { adoptVolumeDirectory, findAdoption } from "./adoption";
+import { reattachVolume } from "./reattach";
+import type { PodUsingPvc, ReattachResult } from "./reattach";
+
+export interface ReattachFlags extends StackFlags {
+  /** Do not ask before pods are restarted. */
+  yes: boolean;
+  /** For a directory that has no volume. */
+  claim?: PvcName;
+}
+
+export function reattachCommand(
+  terminal: Terminal,
+  name: string,
+  flags: ReattachFlags,
+): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context }) => {
+    const { stack } = parseUrn(context.urn);
+    const question = `Restart them in the stack ${stack}? [y/N] `;
+    const confirm = async (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
+      terminal.note(restartText(`${claim} of ${stack}`, pods));
+      const answer = flags.yes ? "y" : await ask(question, "Pass --yes.", context.signal);
+      if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
+    };
+    const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
+      isVolumeDataGone(context, volume);
+    const request = { name, confirm, isDataGone, status: context.status };
+    const done = await withClusterApi(context, name, async (api) => {
+      const adoption = await findAdoption(context, name, flags.claim);
+      return adoption
+        ? adoptVolumeDirectory(api, context, adoption, request)
+        : reattachVolume(api, context, request);
+    });
+    terminal.print(resultText(stack, done));
+    return EXIT.done;
+  });
+}
+
+function restartText(claim: string, pods: readonly PodUsingPvc[]): string {
+  const lines = pods.map(({ name, controller }) =>
+    controller !== undefined
+      ? `  ${name}`
+      : `  ${name} (it has no controller, so it does not come back)`,
+  );
+  const first = `The claim ${claim} has another volume now, which is kept. These pods restart:`;
+  return [first, ...lines].join("\n");
+}
+
+function resultText(stack: string, done: ReattachResult): string {
+  const { volume, size, claim, isBound, replaced } = done;
+  if (!isBound) {
+    return (
+      `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
+      `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
+      `for more than ${size} or for other access modes, repeat this command then.`
+    );
+  }
+  const kept = replaced.length === 0 ? "" : `\nKept as released: ${list(replaced)}`;
+  return `The claim ${claim} of ${stack} has the volume ${volume} (${size}).${kept}`;
+}

@@ -1,0 +1,164 @@
+/**
+ * Erases a copy: a temporary instance of a site, which a holder such as a pull request has leased.
+ *
+ * An example: `copy down pr-17` erases `dev-2`.
+ * 1. It finds the hosts, and checks that their objects of `dev-2` were created as a copy.
+ * 2. It marks the lease as `removing`, so that no `up` continues with half a copy.
+ * 3. Pulumi destroys what the user's own program has added, such as a DNS record.
+ * 4. The hosts stop the VMs and delete their data.
+ * 5. It removes the stack. That is last, because only its state knows the hosts of that branch.
+ *
+ * The ownership records on the hosts decide what is deleted. So this also works after a crash, with
+ * a broken cluster, and from a checkout whose site is different or has errors.
+ */
+import { existsSync } from "node:fs";
+import { z } from "zod";
+import type { ProviderConfig } from "../../base/configSchema";
+import { isUserResourceUrn, urnPrefixForStack } from "../../base/urn";
+import type { StackName } from "../../base/urn";
+import { pulumiCommand } from "../../contract/commands";
+import { shortList } from "../../contract/plural";
+import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
+import { findDeleteProtection } from "../../site/protection";
+import type { RecordedResource } from "../../site/protection";
+import { readProjectName } from "../pulumi/runner";
+import { urnLabel } from "../pulumi/urn";
+import { StackHosts } from "../stack/stackHosts";
+import { CliError, EXIT, errorText } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import { findRemovalHosts } from "./hosts";
+import type { HostVisits } from "./hosts";
+import type { Held, CopyLeases } from "./leases";
+
+/** What the steps of one `copy` command share. */
+export interface CopyRun {
+  terminal: Terminal;
+  leases: CopyLeases;
+  signal: AbortSignal;
+  /** The hosts of the checkout's site. The first call reads it. */
+  config: () => Promise<ProviderConfig>;
+}
+
+const exported = z.looseObject({
+  deployment: z.looseObject({
+    resources: z
+      .array(z.object({ urn: z.string(), type: z.string(), protect: z.boolean().default(false) }))
+      .nullish(),
+  }),
+});
+
+/**
+ * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
+ * `keepsNumber`, an empty stack remains, in which the holder can build the copy again.
+ */
+export async function eraseHeldCopy(
+  run: CopyRun,
+  copy: Held,
+  { keepsNumber = false } = {},
+): Promise<void> {
+  const { terminal, leases, signal } = run;
+  const { backend } = leases;
+  const { stack } = copy;
+  await backend.requireIdle(stack);
+  const text = await backend.export(stack);
+  const state = exported.parse(JSON.parse(text));
+  refuseProtected(stack, state.deployment.resources ?? []);
+  const visits = await visitsOf(run, stack, text);
+  const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
+  await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
+    const visited = await findHosts(run, hosts, name, visits);
+    await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
+    // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
+    const targets = (state.deployment.resources ?? []).filter(({ urn }) => isUserResourceUrn(urn));
+    const destroy = ["destroy", "--refresh=false", "--target-dependents"];
+    destroy.push(...targets.map(({ urn }) => `--target=${urn}`));
+    if (targets.length > 0 && !(await backend.deploy(stack, destroy, signal))) {
+      const remedy =
+        "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
+      throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
+    }
+    await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
+    const [left] = await hosts.objectsOf(name, visited);
+    if (left === undefined) return;
+    const what = `${left.host} still has ${left.paths.join(", ")}`;
+    throw new CliError(what, EXIT.failed, `Make sure that no up of ${stack} runs, and try again.`);
+  });
+  if (!keepsNumber) return backend.remove(stack);
+  const deployment = { ...state.deployment, resources: [], pending_operations: [] };
+  await backend.import(stack, JSON.stringify({ ...state, deployment }));
+}
+
+/** The site of a copy protects nothing, but the user's program or `pulumi state protect` can. */
+function refuseProtected(stack: string, resources: readonly RecordedResource[]): void {
+  const names = findDeleteProtection([], resources).resources.map(urnLabel);
+  if (names.length === 0) return;
+  throw new CliError(
+    `the stack ${stack} protects ${shortList(8, names)}, and stays`,
+    EXIT.blocked,
+    `If it may go, run: ${pulumiCommand("state unprotect", "--all --yes", stack)}`,
+  );
+}
+
+/**
+ * Decides which hosts the removal contacts, and with which credentials. A broken site must not
+ * block it, so it then warns and uses only the state.
+ */
+async function visitsOf(run: CopyRun, stack: string, state: string): Promise<HostVisits> {
+  const { config, terminal } = run;
+  const site = await config().catch((error: unknown) => {
+    terminal.note(`warning: ${stack} is removed without the site: ${errorText(error)}`);
+    return undefined;
+  });
+  const visits = findRemovalHosts(state, site);
+  if (site !== undefined) return visits;
+  // The key files in the state may be those of another machine.
+  const identityFiles = visits.config.identityFiles.filter((file) => existsSync(file));
+  return { ...visits, config: { ...visits.config, identityFiles } };
+}
+
+/**
+ * Reads the hosts, and returns those on which the copy can be erased. It skips an unreachable host
+ * that has no VM of it. Throws if the objects may be those of a lasting stack, whose data must
+ * stay.
+ */
+async function findHosts(
+  { leases, signal, terminal }: CopyRun,
+  hosts: StackHosts,
+  name: StackName,
+  visits: HostVisits,
+): Promise<string[]> {
+  const { stack } = name;
+  const isRequired = (host: string): boolean => visits.required.includes(host);
+  const look = (host: string): Promise<StackObjects[] | undefined> =>
+    hosts.objectsOf(name, [host]).catch((error: unknown) => {
+      if (isRequired(host) || signal.aborted) throw error;
+      terminal.note(`warning: skipped ${host}, which has no VM of ${stack}: ${errorText(error)}`);
+      return undefined;
+    });
+  const found = await Promise.all(visits.hosts.map(look));
+  return visits.hosts.filter((host, index) => {
+    const objects = found[index];
+    if (objects === undefined) return false;
+    if (objects.every(({ isCopy }) => isCopy)) return true;
+    if (isRequired(host) || !visits.isCopy) throw leases.notACopy(stack, host);
+    // These objects belong to a stack of the same name in another backend.
+    return false;
+  });
+}
+
+/** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */
+export async function withCopyHosts<T>(
+  { config, leases, signal }: CopyRun,
+  stack: string,
+  work: (hosts: StackHosts, name: StackName) => Promise<T>,
+): Promise<T> {
+  const name = { stack, project: readProjectName(leases.backend.directory) };
+  const prefix = urnPrefixForStack(name);
+  const hosts = new StackHosts({ config: await config(), resources: [], prefix }, signal);
+  hosts.pool.isChanging = true;
+  try {
+    return await work(hosts, name);
+  } finally {
+    hosts.close();
+  }
+}

@@ -1,0 +1,202 @@
+/** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
+import { ownCommand } from "../../contract/commands";
+import { fetchBranchHead } from "../forge/branch";
+import { findStackComment, mergedPullRequest } from "../forge/comments";
+import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/environment";
+import type { CommentMarker } from "../forge/marker";
+import { withJobLock } from "../lock/jobLock";
+import type { JobLockFlags, OnEngineStart } from "../lock/jobLock";
+import { diffReviewedPlan } from "../plan/hash";
+import type { PlanHash } from "../plan/hash";
+import { askToTakeOverVms, allowVmTakeover } from "../plan/takeover";
+import { watchState } from "../pulumi/runner";
+import { refuseLockedStack } from "../pulumi/stackLock";
+import { urnLabel } from "../pulumi/urn";
+import { CliError, EXIT } from "../terminal/errors";
+import type { ExitCode } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import { makePreviewReport } from "./preview";
+import type { Reported } from "./preview";
+import {
+  applyPlan,
+  endAfterFailedPreview,
+  askToApplyPlan,
+  isPlanEmpty,
+  showPlanOrRefuse,
+  warnIfFoundingPastBackups,
+} from "./up";
+
+export interface ApplyFlags extends JobLockFlags {
+  /** The reviewed hash, instead of the one of a comment. */
+  hash?: string;
+  pullRequest?: number;
+  account?: string;
+}
+
+/**
+ * The remedy for a merged pull request without a plan that can be applied. Its preview cannot run
+ * again: a repeated workflow checks out the old merge, and pull requests from forks have no
+ * preview.
+ */
+const REVIEW =
+  "Open a pull request, for example with an empty commit, and review the plan in its comment. Or " +
+  `run \`${ownCommand("preview")}\` on the merged branch, and then, ` +
+  `with the hash that it prints, \`${ownCommand("apply --hash HASH")}\`.`;
+
+/** The remedy for `--hash` with the hash of another plan. */
+const REVIEW_HERE =
+  `Run \`${ownCommand("preview")}\` on this machine, and pass the hash that it prints. ` +
+  "If the plan contains secrets, the hash in a comment is valid only with the workflow's " +
+  "PULUMI_MICROVM_PLAN_KEY.";
+
+/** The remedy if no terminal can ask. */
+const PASS_HASH = `Review the plan above, and pass its hash: ${ownCommand("apply --hash HASH")}`;
+
+/** A plan that a person has seen. */
+interface Reviewed {
+  hash: string;
+  entries: Record<string, string>;
+  /** Where it was reviewed, for messages. */
+  place: string;
+  /** What to do if the plan now differs. */
+  remedy: string;
+}
+
+export function applyCommand(
+  terminal: Terminal,
+  flags: ApplyFlags,
+  args: readonly string[],
+): Promise<ExitCode> {
+  return withJobLock(terminal, flags, (onStart) => applyReviewed(terminal, flags, args, onStart));
+}
+
+async function applyReviewed(
+  terminal: Terminal,
+  flags: ApplyFlags,
+  args: readonly string[],
+  onStart: OnEngineStart | undefined,
+): Promise<ExitCode> {
+  const requireSameState = await watchState(flags, "apply");
+  if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
+  await refuseLockedStack(flags);
+  const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
+  showPlanOrRefuse(terminal, now, now.run.hash);
+  if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
+  await warnIfFoundingPastBackups(terminal, flags, now.model);
+  const takesOver = now.model.takenOverVms !== undefined;
+  if (isPlanEmpty(now)) {
+    terminal.note("There is nothing to review. The run records new stack outputs and aliases.");
+  } else if (isReviewedHere(flags)) {
+    if (takesOver && !(await askToTakeOverVms(terminal, now.model, true))) return EXIT.notReviewed;
+    if (!(await askToApplyPlan(terminal, now, PASS_HASH))) return EXIT.notReviewed;
+  } else {
+    const reviewed = await findReview(terminal, flags, now);
+    if (!isSamePlan(reviewed.hash, now.hash.hash)) {
+      terminal.print(differenceText(reviewed, now.hash, now));
+      return EXIT.notReviewed;
+    }
+    terminal.note(`The plan is the one of ${reviewed.place}.`);
+  }
+  if (takesOver) now.confirmation = allowVmTakeover(now.confirmation);
+  await requireSameState();
+  return applyPlan(terminal, flags, args, now, onStart);
+}
+
+/** True if nothing names a reviewed plan, and no workflow runs this command. */
+function isReviewedHere({ hash, pullRequest }: ApplyFlags): boolean {
+  return hash === undefined && pullRequest === undefined && !process.env["GITHUB_API_URL"];
+}
+
+/** Compares two hashes. The reviewed one may be shortened, as comments show it. */
+function isSamePlan(reviewed: string, now: string): boolean {
+  return reviewed.length >= MIN_HASH_LENGTH && now.startsWith(reviewed);
+}
+
+const MIN_HASH_LENGTH = 12;
+
+async function findReview(terminal: Terminal, flags: ApplyFlags, now: Reported): Promise<Reviewed> {
+  if (flags.hash !== undefined) {
+    return { hash: flags.hash, entries: {}, place: "--hash", remedy: REVIEW_HERE };
+  }
+  const forge = openForge(process.env, flags.account, terminal);
+  const { commit, pullRequest: current } = readCiWorkflowRun(process.env);
+  const number = flags.pullRequest ?? current ?? (await mergedPullRequest(forge, commit));
+  if (number === undefined) {
+    throw new CliError(
+      `no merged pull request contains commit ${commit}, so nobody has reviewed this plan`,
+      EXIT.notReviewed,
+      "Merge a pull request, or pass the plan that you have reviewed: --hash HASH.",
+    );
+  }
+  const found = await findStackComment(forge, number, now.stack, now.key);
+  const place = `pull request ${number}`;
+  if (found === undefined) {
+    throw new CliError(
+      `${place} has no comment of this workflow's account about ${now.stack}`,
+      EXIT.notReviewed,
+      REVIEW,
+    );
+  }
+  requireUsable(found.marker, place);
+  return { hash: found.marker.hash, entries: found.marker.entries, place, remedy: REVIEW };
+}
+
+/**
+ * A repeated run would undo what was merged after its commit. The first run of a merge may proceed:
+ * the run of a newer merge follows it, and may refuse the older changes as not reviewed.
+ */
+async function refuseOutdatedRun(terminal: Terminal, account: string | undefined): Promise<void> {
+  const push = pushOfRepeatedCiRun(process.env);
+  if (push === undefined) return;
+  const { branch, commit } = push;
+  const forge = openForge(process.env, account, terminal);
+  if ((await fetchBranchHead(forge, branch)) === commit) return;
+  throw new CliError(
+    `this run is outdated: ${branch} has newer commits than ${commit}; nothing was changed`,
+    EXIT.notReviewed,
+    `Repeat the newest run of this workflow on ${branch} instead.`,
+  );
+}
+
+function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
+  // First, because a preview without secrets fails, and cannot sign its comment.
+  if (hash === "") {
+    throw new CliError(
+      `the preview on ${place} failed, so there was no plan to review`,
+      EXIT.notReviewed,
+      `Fix the errors in its comment. ${REVIEW}`,
+    );
+  }
+  if (!isSigned) {
+    throw new CliError(
+      `the comment on ${place} is not signed with this workflow's key`,
+      EXIT.notReviewed,
+      `Use the same PULUMI_MICROVM_PLAN_KEY, or passphrase, for previews and for apply. ${REVIEW}`,
+    );
+  }
+}
+
+function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
+  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
+  const { added, changed, removed, unnamed } = diffReviewedPlan(reviewed.entries, now, urns);
+  const isListed = Object.keys(reviewed.entries).length > 0;
+  const list = (what: string, names: string[]): string[] =>
+    names.map((urn) => `  ${what}: ${urnLabel(urn)}`);
+  const gone =
+    `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
+    "neither in the site nor in the state";
+  return [
+    `The plan differs from the one of ${reviewed.place}: nothing was changed.`,
+    `  reviewed ${reviewed.hash}`,
+    `  now      ${now.hash}`,
+    ...(isListed
+      ? [
+          ...list("not reviewed", added),
+          ...list("changed since", changed),
+          ...list("no longer planned", removed),
+          ...(unnamed === 0 ? [] : [gone]),
+        ]
+      : []),
+    reviewed.remedy,
+  ].join("\n");
+}

@@ -1,0 +1,92 @@
+/** `pulumi-microvm purge --erase VM`: erases the volumes and the /etc of a removed VM. */
+import { hostNameNow } from "../../base/configSchema";
+import { UnconfirmedLoss } from "../../base/errors";
+import { parseUrn } from "../../base/urn";
+import { DOCS } from "../../contract/manual";
+import type { HostData } from "../stack/erasure";
+import type { Stack } from "../stack/orphans";
+import { recheckAfterAnswer, findStackProtection } from "../stack/protection";
+import { readSiteQuietly } from "../stack/site";
+import type { StackHosts } from "../stack/stackHosts";
+import { readRecordedState } from "../stack/state";
+import type { StackFlags, StackState } from "../stack/state";
+import { CliError, EXIT, failUsage } from "../terminal/errors";
+import { confirmByTypingName } from "../terminal/question";
+import type { Terminal } from "../terminal/terminal";
+
+export interface PurgeTargetFlags extends StackFlags {
+  /** The hypervisor, if several have an object of that name. */
+  host?: string;
+  /** The same name again, to skip the question. */
+  confirm?: string;
+}
+
+/** Lists the data of the VM, asks, and erases what it has listed. */
+export async function eraseVmData(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  state: StackState,
+  name: string,
+  flags: PurgeTargetFlags,
+): Promise<void> {
+  if (!/^[a-z0-9-]+$/.test(name)) failUsage(`${name} is not the name of a VM`, "Omit --erase.");
+  const { stack } = parseUrn(state.prefix);
+  const findSpared = async (current: StackState): Promise<string[]> =>
+    findStackProtection(await readSiteQuietly(terminal, flags), current).spared;
+  const spared = await findSpared(state);
+  const found = await terminal.during("looking at the hosts", () =>
+    stackHosts.findVmData(name, spared, flags.host),
+  );
+  const data = onlyOne(found, name, stack);
+  refuseRecorded(state, data, name);
+  refuseKept(data.host, data.listing.kept);
+  for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
+  const question = `Type ${name} to erase this data of the stack ${stack} for good: `;
+  await confirmByTypingName(terminal, question, name, flags.confirm, stackHosts.signal);
+  // Only the site and the state know whether another VM shares the data by now.
+  await recheckAfterAnswer(async () => {
+    const now = (await readRecordedState(terminal, flags.directory, flags.stack)) ?? state;
+    refuseRecorded(now, data, name);
+    if ((await findSpared(now)).includes(name)) {
+      refuseKept(data.host, [`${name} (the site protects, imports or shares its data)`]);
+    }
+  });
+  const kept = await terminal.during(`erasing ${name}`, () => stackHosts.erase(data));
+  if (kept.length > 0) {
+    throw new UnconfirmedLoss(
+      `since the question: ${data.host} keeps the data of ${kept.join(", ")}`,
+    );
+  }
+  terminal.print(`${data.host}: the data of ${name} was erased (stack ${stack})`);
+}
+
+function onlyOne(found: readonly HostData[], name: string, stack: string): HostData {
+  const hosts = found.map(({ host }) => host).join(", ");
+  if (found.length > 1) failUsage(`${name} is on several hosts: ${hosts}`, "Pass --host NAME.");
+  if (found[0] !== undefined) return found[0];
+  throw new CliError(`no host has data of a VM ${name} of the stack ${stack}`, EXIT.failed);
+}
+
+function refuseRecorded({ config, resources, prefix }: Stack, data: HostData, name: string): void {
+  const isRecorded = resources.some(({ type, inputs }) => {
+    const { host, machineId } = inputs;
+    const isOnHost = typeof host === "string" && hostNameNow(config, host) === data.host;
+    const vm = inputs[type.endsWith(":Volume") ? "vm" : "name"];
+    return vm === name && (isOnHost || machineId === data.machineId);
+  });
+  if (!isRecorded) return;
+  throw new CliError(
+    `${name} is still part of the stack ${parseUrn(prefix).stack}, and keeps its data`,
+    EXIT.failed,
+    "Remove it from the site, run up, and repeat this command.",
+  );
+}
+
+function refuseKept(host: string, kept: readonly string[]): void {
+  if (kept.length === 0) return;
+  throw new CliError(
+    `${host} keeps the data of ${kept.join(", ")}`,
+    EXIT.failed,
+    `Without --erase, purge removes what status lists. See ${DOCS}/operations.md#erase-a-stack`,
+  );
+}

@@ -1,0 +1,155 @@
+/** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
+import { isCheckError } from "../../base/errors";
+import { parseUrn } from "../../base/urn";
+import { ownCommand } from "../../contract/commands";
+import { list } from "../../contract/plural";
+import type { Context } from "../../provider/lifecycle/resource";
+import { watchState } from "../pulumi/runner";
+import { clusterIdentityInState } from "../stack/cluster";
+import type { StackHosts } from "../stack/stackHosts";
+import { withStackHosts } from "../stack/state";
+import type { StackFlags, StackState } from "../stack/state";
+import { CliError, EXIT, errorText, failUsage } from "../terminal/errors";
+import type { ExitCode } from "../terminal/errors";
+import { askYesNo } from "../terminal/question";
+import type { Terminal } from "../terminal/terminal";
+import { planRestart, stackVmNames, restartVms } from "./restartVms";
+import type { ContextMaker, RestartPlan, VmToRestart } from "./restartVms";
+
+/** Only a last resort: each step has its own limit. */
+const MAX_SECONDS = 7 * 24 * 3600;
+
+export async function restartCommand(
+  terminal: Terminal,
+  names: readonly string[],
+  flags: StackFlags & { yes: boolean },
+): Promise<ExitCode> {
+  const command = `restart ${names.join(" ")}`;
+  const requireSameState = await watchState(flags, command);
+  return withStackHosts(terminal, flags, async (stackHosts, state) => {
+    requireRecordedVms(names, flags.stack, state);
+    const contextOf = contextMaker(terminal, stackHosts, state);
+    const context = contextOf(state.prefix);
+    const { clusterLock, config } = stackHosts.pool;
+    const hasMembers = names.some((name) => config.cluster?.members[name] !== undefined);
+    // Names another run before the plan fails on its half-done work.
+    if (hasMembers) await clusterLock.requireFree(context, command).catch(asBlocked);
+    else refuseDuringUp(flags.stack, state);
+    const underLock = (work: (locked: Context) => Promise<void>): Promise<void> =>
+      hasMembers ? clusterLock.hold(context, work, command).catch(asBlocked) : work(context);
+    const plan = await terminal
+      .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
+      .catch(asBlocked);
+    terminal.print(restartPlanText(plan, flags.stack));
+    if (!flags.yes) {
+      const question = `Restart ${list(namesIn(plan))} in ${flags.stack}?`;
+      if (!(await askYesNo(question, "Pass --yes.", false))) {
+        terminal.note("Nothing was changed.");
+        return EXIT.notReviewed;
+      }
+    }
+    await underLock(async ({ signal }) => {
+      await requireSameState();
+      await readAgain(stackHosts, context, plan);
+      await carryOut(terminal, (urn) => ({ ...contextOf(urn), signal }), plan);
+    });
+    return EXIT.done;
+  });
+}
+
+function requireRecordedVms(names: readonly string[], stack: string, state: StackState): void {
+  const known = stackVmNames(state.resources).sort();
+  const unknown = names.filter((name) => !known.includes(name));
+  if (unknown.length > 0) {
+    const remedy =
+      known.length === 0 ? `It has none yet. Run: ${ownCommand("up")}` : `Its VMs: ${list(known)}`;
+    failUsage(`the stack ${stack} has no VM ${list(unknown)}`, remedy);
+  }
+}
+
+/** The lock of a cluster does not cover other VMs. */
+function refuseDuringUp(stack: string, { isBeingUpdated }: StackState): void {
+  if (isBeingUpdated !== true) return;
+  throw new CliError(
+    `an up of ${stack} is running, or was interrupted; nothing was changed`,
+    EXIT.blocked,
+    `Wait until it has ended. After an interruption, first run: ${ownCommand("up")}`,
+  );
+}
+
+/** Contexts whose progress and warnings go to the terminal, with the name of the VM. */
+function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackState): ContextMaker {
+  const caFingerprint = state.config.cluster && clusterIdentityInState(state).caFingerprint;
+  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  const warn = (text: string): void => terminal.note(`warning: ${text}`);
+  return (urn) => {
+    let shown = "";
+    const context = stackHosts.context(urn, (text) => {
+      // A wait repeats its status with each second.
+      const step = text.replace(/, \d+ s\b/, "");
+      if (step !== shown) terminal.note(`${parseUrn(urn).name}: ${step}`);
+      shown = step;
+    });
+    return {
+      ...context,
+      deadline: Date.now() + MAX_SECONDS * 1000,
+      warn,
+      log: { ...context.log, warning: (_, text) => warn(text) },
+    };
+  };
+}
+
+function asBlocked(error: unknown): never {
+  if (!isCheckError(error)) throw error;
+  throw new CliError(error.what, EXIT.blocked, error.remedy);
+}
+
+const namesIn = ({ stages }: RestartPlan): string[] => stages.flat().map(({ name }) => name);
+
+function restartPlanText({ stages, clusterLines }: RestartPlan, stack: string): string {
+  const cluster = clusterLines.length === 0 ? [] : ["The cluster:", ...indented(clusterLines)];
+  return [
+    `In the stack ${stack}:`,
+    ...indented(stages.flat().map(lineOfVm)),
+    ...cluster,
+    "No edit of the site is applied.",
+  ].join("\n");
+}
+
+const indented = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+
+function lineOfVm({ name, host, isRunning, isStale, member }: VmToRestart): string {
+  if (!isRunning) return `${name} on ${host} does not run, and starts`;
+  const hasNode = member !== undefined && member.inputs.role !== "controller";
+  const action = hasNode ? "is drained, and restarts" : "restarts";
+  const pending = isStale ? ", with an installed system or hardware that it does not run yet" : "";
+  return `${name} on ${host} ${action}${pending}`;
+}
+
+/** The question may have been open for long. The gates read the cluster again by themselves. */
+async function readAgain(
+  { pool }: StackHosts,
+  context: ReturnType<ContextMaker>,
+  { stages }: RestartPlan,
+): Promise<void> {
+  const hosts = new Set(stages.flat().map(({ host }) => host));
+  await Promise.all([...hosts].map((host) => pool.get(host).readAgain(context)));
+}
+
+async function carryOut(
+  terminal: Terminal,
+  contextOf: ContextMaker,
+  plan: RestartPlan,
+): Promise<void> {
+  const left = new Set(namesIn(plan));
+  const errors = await restartVms(contextOf, plan, (name) => {
+    left.delete(name);
+    terminal.print(`${name} runs again.`);
+  });
+  if (errors.length === 0) return;
+  throw new CliError(
+    [...new Set(errors.map(errorText))].join("\n"),
+    EXIT.failed,
+    `To continue, run: ${ownCommand(`restart ${[...left].join(" ")}`)}`,
+  );
+}

@@ -1,0 +1,246 @@
+/** The model of a preview, from what the engine and the provider wrote. Pure. */
+import { z } from "zod";
+import { hostNameNow } from "../../base/configSchema";
+import { parseUrn } from "../../base/urn";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import type { FluxPlan } from "../../contract/fluxPlan";
+import { NO_CLUSTER_YET_NOTE, fluxPlanLines } from "../../contract/fluxPlanText";
+import { parseJson } from "../../contract/json";
+import { eventsBeforeCancellation, parseEngineEventLog } from "../pulumi/events";
+import type { PulumiLog, EngineStep } from "../pulumi/events";
+import { parseSavedPlan, withPlannedSecrets } from "../pulumi/planFile";
+import { SecretHidingReader, fieldAt } from "../pulumi/values";
+import type { StackFinding } from "../status/findings/finding";
+import { confirmationOfPlan } from "./confirmation";
+import { findDrift } from "./drift";
+import { planHash } from "./hash";
+import type { PlanHash } from "./hash";
+import { hostLossesOfPlan } from "./losses";
+import { listMachineEffects } from "./machines";
+import type { PlannedAddOn, PreviewModel, PlanProblem } from "./model";
+import { parseProviderNotices } from "./notices";
+import type { RunNotices } from "./notices";
+import {
+  listResourceChanges,
+  countOperations,
+  listPlannedDeletions,
+  isChangeStep,
+  isCreateStep,
+  listKeptVolumes,
+  valueText,
+  uncoveredField,
+  listVolumeChanges,
+} from "./plan";
+import {
+  blockingHosts,
+  problemsOf,
+  listUnreadableHosts,
+  collectPreviewWarnings,
+  withoutEffectsOfDeadHosts,
+} from "./problems";
+import { startsWithoutState } from "./takeover";
+
+/** What a preview left behind. */
+export interface PulumiRunOutput {
+  /** The engine's event log. */
+  events: string;
+  /** The provider's notices. */
+  notices: string;
+  /** The plan that the engine saved. Empty if the preview failed. */
+  plan: string;
+  /** The end of what the engine wrote to stderr. */
+  stderr: string;
+  exitCode: number;
+  /** The user has interrupted the run. */
+  isCancelled?: boolean;
+  /** The hypervisors that the run has not contacted. */
+  leftOut?: readonly string[];
+}
+
+export interface PreviewResult {
+  model: PreviewModel;
+  /** Undefined if the plan is not whole: it cannot be reviewed. */
+  hash: PlanHash | undefined;
+  /** What an `up` of this plan may lose. */
+  confirmation: ConfirmedLosses;
+  /** The hypervisors that block the plan, because they do not answer. */
+  offHosts: string[];
+  /** Why an `up` from this checkout fails before any change, although the plan is whole. */
+  refusals: string[];
+}
+
+/**
+ * Turns what a preview has written into its model, hash and confirmation. `key` makes hashes of
+ * secrets that nobody can guess. Without it they are not compared.
+ */
+export function buildPreview(recording: PulumiRunOutput, key: string | undefined): PreviewResult {
+  const reader = new SecretHidingReader(key);
+  const values = parseSavedPlan(recording.plan, reader);
+  const events = parseEngineEventLog(recording.events, reader);
+  const notices = parseProviderNotices(recording.notices, reader);
+  const log = withFindings(withForgottenHosts(withPlannedSecrets(events, values)), notices);
+  const problems = problemsOf(log, notices, reader.redact(recording.stderr.trim()));
+  const isWhole = log.isComplete && recording.exitCode === 0 && problems.length === 0;
+  const announced = notices.services.map(({ name }) => name);
+  const unreachable = notices.services.filter(({ occasions }) => occasions.length > 0);
+  const losses = isWhole ? hostLossesOfPlan(log.steps, announced) : [];
+  const kept = listKeptVolumes(log.steps);
+  const addOns = newAddOns(log.steps);
+  const isFirst = startsWithoutState(log.steps);
+  const { takenOverVms } = notices;
+  const model: PreviewModel = {
+    stack: stackOf(log),
+    isWhole,
+    counts: countOperations(log.steps),
+    problems,
+    warnings: collectPreviewWarnings(log, problems, notices),
+    unread: listUnreadableHosts(log, notices),
+    deletions: listPlannedDeletions(log.steps),
+    ...(kept.length > 0 && { keptVolumes: kept }),
+    ...(addOns.length > 0 && { newAddOns: addOns }),
+    volumes: listVolumeChanges(log.steps),
+    machines: listMachineEffects(log, notices, isWhole),
+    ...(notices.cluster !== undefined && { cluster: notices.cluster }),
+    ...(unreachable.length > 0 && { unreachableServices: unreachable }),
+    ...(notices.stoppedApps.length > 0 && { stoppedApps: notices.stoppedApps }),
+    ...fluxField(notices),
+    ...(losses.length > 0 && { losses }),
+    ...uncoveredField(log.steps),
+    ...(isFirst && takenOverVms.length > 0 && { takenOverVms }),
+    drift: findDrift(withoutHosts(log, recording.leftOut), isWhole),
+    changes: listResourceChanges(log.steps),
+    unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
+  };
+  return {
+    model: redacted(withoutEffectsOfDeadHosts(model), reader),
+    hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
+    confirmation: {
+      ...confirmationOfPlan(log.steps, recording.notices),
+      ...(isFirst && { refusesTakeover: true }),
+    },
+    offHosts: blockingHosts(problems, notices.failures),
+    refusals: notices.refusals,
+  };
+}
+
+/** The changes that wait for a host look like drift, although nothing was read there. */
+function withoutHosts(log: PulumiLog, hosts: readonly string[] = []): PulumiLog {
+  const steps = log.steps.filter(({ after }) => !hosts.includes(valueText(after?.inputs["host"])));
+  return { ...log, steps };
+}
+
+/** The errors of a `pulumi up`. `plan` is that of its preview: it has the secrets to hide. */
+export function problemsOfUp(recording: PulumiRunOutput): PlanProblem[] {
+  const reader = new SecretHidingReader(undefined);
+  parseSavedPlan(recording.plan, reader);
+  const events = eventsBeforeCancellation(recording.events);
+  const log = { ...parseEngineEventLog(events, reader), hasGaps: false };
+  return redacted(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
+}
+
+/** Hides the secrets of a preview in findings, which end up in issues and in the logs of CI. */
+export function hideSecretsInFindings(
+  findings: readonly StackFinding[],
+  { savedPlan, events }: { savedPlan: string; events: string },
+): StackFinding[] {
+  if (findings.length === 0) return [];
+  const reader = new SecretHidingReader(undefined);
+  parseSavedPlan(savedPlan, reader);
+  parseEngineEventLog(events, reader);
+  return findings.map(({ severity, topic, ...texts }) => ({
+    severity,
+    topic,
+    ...redacted(texts, reader),
+  }));
+}
+
+function fluxField(notices: RunNotices): { flux?: FluxPlan } {
+  // A cluster that this run creates has nothing that the plan could miss.
+  const isFounded = notices.cluster?.steps.some(({ action }) => action === "found") === true;
+  const isGap = (what: string): boolean => !isFounded || what !== NO_CLUSTER_YET_NOTE;
+  const plans = notices.flux
+    .map((plan) => ({ ...plan, unread: plan.unread.filter(isGap) }))
+    .filter((plan) => fluxPlanLines(plan).length > 0);
+  const released = plans.flatMap((plan) => plan.released ?? []);
+  const advice = plans.find((plan) => plan.advice !== undefined)?.advice;
+  const flux = {
+    isPushed: plans.every(({ isPushed }) => isPushed),
+    losses: plans.flatMap(({ losses }) => losses),
+    ...(released.length > 0 && { released }),
+    ...(advice !== undefined && { advice }),
+    kustomizations: plans.flatMap(({ kustomizations }) => kustomizations),
+    unread: plans.flatMap(({ unread }) => unread),
+  };
+  return plans.length === 0 ? {} : { flux };
+}
+
+function withFindings(log: PulumiLog, { findings }: RunNotices): PulumiLog {
+  return { ...log, steps: log.steps.map((step) => ({ ...step, found: findings.get(step.urn) })) };
+}
+
+function stackOf({ steps, refreshes }: PulumiLog): string {
+  const urn = [...steps, ...refreshes][0]?.urn;
+  if (urn === undefined) return "";
+  const { project, stack } = parseUrn(urn);
+  return `${project}/${stack}`;
+}
+
+/** Every text without the secrets: one may be part of a value that is not marked. */
+function redacted<T>(value: T, reader: SecretHidingReader): T;
+function redacted(value: unknown, reader: SecretHidingReader): unknown {
+  if (typeof value === "string") return reader.redact(value);
+  if (Array.isArray(value)) return value.map((item) => redacted<unknown>(item, reader));
+  if (typeof value !== "object" || value === null) return value;
+  const entries = Object.entries(value).map(
+    ([name, item]) => [name, redacted<unknown>(item, reader)] as const,
+  );
+  return Object.fromEntries(entries);
+}
+
+/** The add-ons that a plan brings into the cluster. */
+function newAddOns(steps: readonly EngineStep[]): PlannedAddOn[] {
+  return steps
+    .filter(isCreateStep)
+    .flatMap(addOnOf)
+    .sort((a, b) => (a.name < b.name ? -1 : 1));
+}
+
+function addOnOf({ urn, after }: EngineStep): PlannedAddOn[] {
+  const input = (path: string): string => valueText(fieldAt(after?.inputs, path));
+  const place = `in namespace ${input("namespace")}`;
+  switch (parseUrn(urn).type) {
+    case "microvm:index:Seed": {
+      const chart = input("chart.name") || input("chart.url") || input("chart.path");
+      const text = `chart ${chart} ${input("chart.version")} ${place}`;
+      return [{ name: input("releaseName"), text }];
+    }
+    case "microvm:index:FluxControllers":
+      return [{ name: "flux", text: `its controllers ${place}` }];
+    default:
+      return [];
+  }
+}
+
+/** The input `hosts` of the provider: `providerHostsJson` in components/providerInputs.ts. */
+const hostsSchema = z.record(
+  z.string(),
+  z.object({ forget: z.boolean().default(false), renamedFrom: z.string().optional() }),
+);
+type Hosts = z.infer<typeof hostsSchema>;
+
+/** Marks the steps on hosts with `forget: true`. A deletion there changes only the state. */
+function withForgottenHosts(log: PulumiLog): PulumiLog {
+  const hosts = Object.fromEntries(log.steps.flatMap((step) => Object.entries(hostsIn(step))));
+  const steps = log.steps.map((step) => {
+    const host = valueText((step.after ?? step.before)?.inputs["host"]);
+    return hosts[hostNameNow({ hosts }, host)]?.forget === true
+      ? { ...step, isForgotten: true }
+      : step;
+  });
+  return { ...log, steps };
+}
+
+function hostsIn({ urn, after }: EngineStep): Hosts {
+  if (parseUrn(urn).type !== "pulumi:providers:microvm") return {};
+  return hostsSchema.safeParse(parseJson(valueText(after?.inputs["hosts"]))).data ?? {};
+}

@@ -1,0 +1,23 @@
+/** Hands a confirmation to a run of Pulumi, and reads its refusal: contract/confirmation.ts. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { z } from "zod";
+import { CONFIRMATION_FILE_ENV } from "../../contract/confirmation";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import { fromJson } from "../../contract/json";
+
+/** Writes the confirmation into a private directory. Returns the variable that names the file. */
+export function writeLossConfirmation(
+  directory: string,
+  confirmation: ConfirmedLosses,
+): NodeJS.ProcessEnv {
+  const file = join(directory, "confirmation");
+  writeFileSync(file, JSON.stringify(confirmation), { mode: 0o600 });
+  return { [CONFIRMATION_FILE_ENV]: file };
+}
+
+const refusal = z.object({ kind: z.literal("failure"), cause: z.literal("unconfirmed") });
+
+/** Whether the notices of a run say that it has refused a loss that was not confirmed. */
+export const hasUnconfirmedLoss = (notices: string): boolean =>
+  notices.split("\n").some((line) => fromJson(refusal, line) !== undefined);

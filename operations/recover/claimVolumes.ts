@@ -1,0 +1,86 @@
+/**
+ * Puts together the volumes that a claim has had, from the cluster, the receipts of its backups,
+ * the disks and the record of an open recovery. Pure.
+ */
+import { isSnapshotAfter, snapshotClaimSince } from "../../clients/k8up/history";
+import { isSnapshotIncomplete } from "../../clients/k8up/receipts";
+import type { ClaimSnapshot } from "../../clients/k8up/receipts";
+import { getOrCreate } from "../../contract/collections";
+import type { ClaimFacts, FoundDirectory } from "./claimFacts";
+import type { SurveyedVolume } from "./cluster/volumes";
+
+export interface ClaimVolume {
+  /** Undefined for the backups that name no volume, and are older than all others. */
+  name: string | undefined;
+  /** When it last became the claim's volume. */
+  since: number;
+  /** A restore or the user has chosen it, so it continues the line of the earlier volumes. */
+  isChosen: boolean;
+  /** The oldest first. */
+  snapshots: ClaimSnapshot[];
+  /** Present for the one that the cluster knows as bound. */
+  bound?: SurveyedVolume | undefined;
+  /** Present for another one if a disk has it. */
+  directory?: FoundDirectory | undefined;
+}
+
+/** In the order in which the claim has got them. */
+export function listClaimVolumes(claim: string, facts: ClaimFacts): ClaimVolume[] {
+  const volumes = new Map<string | undefined, ClaimVolume>();
+  const note = (name: string | undefined, since: number, isChosen: boolean): ClaimVolume => {
+    const volume = getOrCreate(volumes, name, () => ({ name, since, isChosen, snapshots: [] }));
+    volume.since = Math.max(volume.since, since);
+    volume.isChosen ||= isChosen;
+    volume.directory = facts.directories.find((one) => one.volume === name);
+    return volume;
+  };
+  const inOrder = (): ClaimVolume[] => [...volumes.values()].sort((a, b) => a.since - b.since);
+
+  const snapshots = facts.snapshots.get(claim) ?? [];
+  for (const one of snapshots) {
+    const { volume, accepted = false } = one.receipt ?? {};
+    if (volume === undefined) continue;
+    note(volume, snapshotClaimSince(one) || Date.parse(one.time), accepted).snapshots.push(one);
+  }
+  for (const step of facts.recovery?.steps ?? []) {
+    if (step.claim === claim && step.action === "adopt") note(step.volume, 0, false);
+  }
+  const bound = facts.volumes.find((one) => one.claim === claim);
+  if (bound !== undefined) {
+    const volume = note(bound.name, bound.since, bound.isChosen);
+    volume.bound = bound;
+    volume.snapshots.unshift(...snapshots.filter(({ id }) => id === bound.restoredFrom));
+  }
+
+  // A backup without a receipt is of the volume of its time, unless two were in use.
+  const named = inOrder();
+  for (const one of snapshots.filter(({ receipt }) => receipt?.volume === undefined)) {
+    const ofTime = named.findLast(({ since }) => since <= Date.parse(one.time));
+    const volume = ofTime && !hasSecondWriter(ofTime, named) ? ofTime : note(undefined, -1, false);
+    volume.snapshots.push(one);
+    volume.snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  }
+  return inOrder();
+}
+
+/** Whether an earlier volume got a backup while the claim had this one. */
+export const hasSecondWriter = (volume: ClaimVolume, all: readonly ClaimVolume[]): boolean =>
+  all.some((one) => one.since < volume.since && hasBackupAfter(one, volume.since));
+
+export const hasBackupAfter = ({ snapshots }: ClaimVolume, moment: number): boolean =>
+  snapshots.some((one) => isSnapshotAfter(one, moment));
+
+export const hasSurvived = ({ bound }: ClaimVolume): boolean =>
+  bound !== undefined && bound.data !== "gone";
+
+export const mayHaveData = (volume: ClaimVolume): boolean =>
+  hasSurvived(volume) ||
+  volume.directory?.isEmpty === false ||
+  volume.snapshots.some(({ content }) => content?.files !== 0);
+
+/** Without a receipt, only its size tells the backup of an empty successor. */
+export function lastCompleteSnapshot({ snapshots }: ClaimVolume): ClaimSnapshot | undefined {
+  const complete = snapshots.filter((one) => !isSnapshotIncomplete(one));
+  const likely = complete.findLast((one) => one.receipt?.volume ?? one.content?.files !== 0);
+  return likely ?? complete.at(-1);
+}

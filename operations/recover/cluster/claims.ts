@@ -1,0 +1,142 @@
+/** The steps of a recovery for claims. Each looks at its claim again, and can be repeated. */
+import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
+import { PollAgain, endsInTime, poll, within } from "../../../base/wait";
+import { listBackupSchedules } from "../../../clients/k8up/objects";
+import type { KubeRequestSender } from "../../../clients/kube/objectClient";
+import { getPersistentVolume, getPvc, listPersistentVolumes } from "../../../clients/kube/volumes";
+import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
+import { ownCommand } from "../../../contract/commands";
+import type { ClaimRecovery, RecoveryRecord } from "../../../contract/recovery";
+import { planClaimRestore } from "../../backups/claims/plan";
+import type { ClaimRestorePlan } from "../../backups/claims/plan";
+import type { ClaimWork } from "../../backups/claims/pods";
+import { restoreClaims } from "../../backups/claims/restore";
+import type { ClaimRestoreDialog } from "../../backups/claims/restore";
+import { adoptVolumeDirectory } from "../../backups/volumes/adoption";
+import type { PodUsingPvc } from "../../backups/volumes/reattach";
+import { startClaimEmpty } from "./emptyClaim";
+
+/** How long Flux may take to apply a claim and its schedule in a new cluster. */
+const APPLY_SECONDS = 600;
+
+export interface ClaimRecoveryWork extends ClaimWork, ClaimRestoreDialog {
+  api: KubeRequestSender;
+  isDataGone: (volume: PersistentVolume) => Promise<boolean>;
+  /** Gets a line for each claim whose step has ended. */
+  onDone: (claim: string, text: string) => void;
+}
+
+function splitClaimTitle(title: string): PvcName {
+  const [namespace = "", name = ""] = title.split("/");
+  return { namespace, name };
+}
+
+export async function recoverClaims(
+  work: ClaimRecoveryWork,
+  record: RecoveryRecord,
+): Promise<void> {
+  await awaitClaimsAndSchedules(work, record.claims);
+  const plans: ClaimRestorePlan[] = [];
+  // A restored volume follows the other volumes of its app, so surviving ones come first.
+  for (const step of record.claims.toSorted((a, b) => a.action.localeCompare(b.action))) {
+    try {
+      const plan = await beginStep(work, step, record.since);
+      if (plan !== undefined) plans.push(plan);
+    } catch (error) {
+      if (!hasReason(error, "input", "operation", "deadline")) throw error;
+      work.onFailure(error);
+    }
+  }
+  for (const { claim } of await restoreClaims(work.api, work, plans, work)) {
+    work.onDone(claim, "has the data of its backup, and restic has verified it");
+  }
+}
+
+/** Takes the step, or returns the plan of its restore. */
+async function beginStep(
+  work: ClaimRecoveryWork,
+  step: ClaimRecovery,
+  since: string,
+): Promise<ClaimRestorePlan | undefined> {
+  const name = splitClaimTitle(step.claim);
+  if (step.action === "adopt") {
+    const dialog = { confirm: refuseBarePods, status: work.call.status };
+    await adoptVolumeDirectory(work.api, work.call, { ...step, claim: name }, dialog);
+    work.onDone(step.claim, `has its volume on ${step.node} again`);
+    return undefined;
+  }
+  if (step.action === "empty") {
+    const volume = step.lostVolume && (await getPersistentVolume(work.objects, step.lostVolume));
+    if (!volume || !(await work.isDataGone(volume))) {
+      work.onDone(step.claim, "keeps the data that it has");
+      return undefined;
+    }
+    if (!step.isSearched) await refuseEmptyIfScheduled(work, step.claim);
+    await startClaimEmpty(work, name, volume);
+    work.onDone(step.claim, "starts empty");
+    return undefined;
+  }
+  const reason = await findReasonNotToRestore(work, step, since);
+  if (reason === undefined) {
+    return planClaimRestore(work, { name, snapshot: step.snapshot, isDataGone: work.isDataGone });
+  }
+  work.onDone(step.claim, reason);
+  return undefined;
+}
+
+function refuseBarePods(claim: string, pods: readonly PodUsingPvc[]): Promise<void> {
+  const bare = pods.find(({ controller }) => controller === undefined);
+  if (bare === undefined) return Promise.resolve();
+  throw new UnconfirmedLoss(`the pod ${bare.name} uses ${claim}, and nothing would make it again`);
+}
+
+/** A chart or a program can have made a schedule that the tree does not show. */
+async function refuseEmptyIfScheduled({ objects }: ClaimWork, claim: string): Promise<void> {
+  const schedules = await listBackupSchedules(objects);
+  if (!schedules.some(({ namespace }) => claim.startsWith(`${namespace}/`))) return;
+  throw new ProviderError(
+    "input",
+    `${claim} may have backups after all, so it was not made empty`,
+    `To restore it: ${ownCommand(`claims restore ${claim}`)}`,
+  );
+}
+
+/** A backup replaces only a lost volume, or one that was made empty during this recovery. */
+async function findReasonNotToRestore(
+  work: ClaimRecoveryWork,
+  step: ClaimRecovery,
+  since: string,
+): Promise<string | undefined> {
+  const volumes = await listPersistentVolumes(work.objects);
+  const isBegun = volumes.some((one) => one.metadata.annotations[RESTORING_CLAIM] === step.claim);
+  if (isBegun) return undefined;
+  const claim = await getPvc(work.objects, splitClaimTitle(step.claim));
+  if (claim === undefined) return "is not restored: no app has made that claim. Its backups stay";
+  const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
+  if (volume === undefined || (await work.isDataGone(volume))) return undefined;
+  const { creationTimestamp, annotations } = volume.metadata;
+  const isNew = step.lostVolume === undefined && Date.parse(creationTimestamp) >= Date.parse(since);
+  return isNew && !(CLAIM_DATA_SINCE in annotations) ? undefined : "keeps the data that it has";
+}
+
+/** Goes on after the time limit: a claim may have left the tree since its last backup. */
+async function awaitClaimsAndSchedules(
+  { objects, call }: ClaimWork,
+  steps: readonly ClaimRecovery[],
+): Promise<void> {
+  const pace = { ...within(call, APPLY_SECONDS), name: "the claims", pauseMs: 2000 };
+  const applied = poll(pace, async () => {
+    const scheduled = (await listBackupSchedules(objects)).map(({ namespace }) => namespace);
+    for (const { claim, action, lostVolume } of steps) {
+      const name = splitClaimTitle(claim);
+      const hasSchedule = action !== "restore" || scheduled.includes(name.namespace);
+      // If the cluster had the claim and now lacks it, Flux has deleted it.
+      if ((await getPvc(objects, name)) ? hasSchedule : lostVolume !== undefined) continue;
+      const waiting = `waiting until Flux has applied ${claim} and its schedule`;
+      return new PollAgain(new ProviderError("deadline", waiting), () => call.status(waiting));
+    }
+    return undefined;
+  });
+  await endsInTime(applied);
+}

@@ -1,0 +1,59 @@
+/** Gives a claim an empty volume in place of its lost one. */
+import { ProviderError } from "../../../base/errors";
+import { PollAgain, poll, within } from "../../../base/wait";
+import { isConflict } from "../../../clients/kube/failure";
+import {
+  claimsApiPath,
+  getPvc,
+  patchObject,
+  pvcApiPath,
+  pvcTitle,
+} from "../../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { fromJson } from "../../../contract/json";
+import { setRetainPolicy } from "../../../provider/resources/retention/retain";
+import { mountedClaims, podApiPath, podsApiPath } from "../../backups/claims/pods";
+import type { ClaimWork } from "../../backups/claims/pods";
+import { savedClaimSchema, toSavedClaim } from "../../backups/volumes/savedClaim";
+
+/** Annotates a lost volume with its claim, so that a repeated command can create that again. */
+const SAVED_CLAIM = "pulumi-microvm/saved-claim";
+const STEP_SECONDS = 600;
+
+/** Makes the claim again without its lost volume, which is retained. Helm would not do that. */
+export async function startClaimEmpty(
+  work: ClaimWork,
+  name: PvcName,
+  lost: PersistentVolume,
+): Promise<void> {
+  const { objects } = work;
+  const isOld = (claim: KubePvc | undefined): claim is KubePvc =>
+    claim?.spec.volumeName === lost.metadata.name;
+  let saved = fromJson(savedClaimSchema, lost.metadata.annotations[SAVED_CLAIM]);
+  const claim = await getPvc(objects, name);
+  if (isOld(claim)) {
+    saved = toSavedClaim(claim);
+    await setRetainPolicy(objects, lost, { [SAVED_CLAIM]: JSON.stringify(saved) });
+    await objects.delete(pvcApiPath(name), claim.metadata.uid);
+    for (const pod of await objects.list(podsApiPath(name.namespace))) {
+      if (mountedClaims(pod).includes(name.name)) {
+        await objects.delete(podApiPath(pod), pod.metadata.uid);
+      }
+    }
+    const pace = { ...within(work.call, STEP_SECONDS), name: pvcTitle(name), pauseMs: 500 };
+    const late = new ProviderError("deadline", `timed out waiting for the end of ${pace.name}`);
+    await poll(pace, async () =>
+      isOld(await getPvc(objects, name)) ? new PollAgain(late) : undefined,
+    );
+  }
+  if (saved === undefined) return;
+  const { metadata, spec, managedFields } = saved;
+  try {
+    const unbound = { ...spec, volumeName: undefined };
+    await objects.create(claimsApiPath(name.namespace), { metadata, spec: unbound });
+    await patchObject(objects, pvcApiPath(name), { metadata: { managedFields } });
+  } catch (error) {
+    // A StatefulSet or Flux has made it first.
+    if (!isConflict(error)) throw error;
+  }
+}

@@ -1,0 +1,95 @@
+/** Finds out which volumes have survived, with or without the cluster's API. Changes nothing. */
+import { vmHostName } from "../../../base/clusterConfig";
+import { localVolumeNode, observeLocalData } from "../../../clients/apps/localData";
+import type { VolumeData } from "../../../clients/apps/localData";
+import { volumeChosenAt } from "../../../clients/k8up/history";
+import { pvcTitle } from "../../../clients/kube/volumes";
+import type { PersistentVolume } from "../../../clients/kube/volumes";
+import {
+  CLAIM_DATA_SINCE,
+  RESTORED_SNAPSHOT,
+  RESTORING_CLAIM,
+} from "../../../contract/claimBackups";
+import type { Context } from "../../../provider/lifecycle/resource";
+import { openWorkerDisks } from "../../../provider/resources/member/workerDisks";
+import { isVolumeDataGone } from "../../../provider/survey/apps";
+import { isInterimClaim } from "../../backups/claims/restore";
+import { isVolumeReattaching } from "../../stack/releasedVolumes";
+
+export interface SurveyedVolume {
+  name: string;
+  /** NAMESPACE/NAME. */
+  claim: string;
+  /** `gone`: its own node does not have it. */
+  data: VolumeData["data"];
+  /** Why only the user can replace the lost data. */
+  doubt?: "Ceph lost" | "worker left" | undefined;
+  /** When it became the claim's volume, or was last accepted, in milliseconds since the epoch. */
+  since: number;
+  /** A restore or the user has chosen its data. */
+  isChosen: boolean;
+  /** A restore or a reattach has bound it, and has not ended. */
+  isBeingAttached?: boolean;
+  /** The ID of the snapshot that has filled it. */
+  restoredFrom?: string | undefined;
+  /** Only of a local volume. */
+  node?: string | undefined;
+}
+
+export interface LostStorage {
+  /** The VMs that have lost their disks. */
+  vms: readonly string[];
+  /** No VM with an OSD has survived. */
+  isCephLost: boolean;
+  hasApi: boolean;
+}
+
+/** Judges the bound ones of these volumes by the disks of the workers. */
+export async function surveyVolumes(
+  context: Context,
+  volumes: readonly PersistentVolume[],
+  lost: LostStorage,
+): Promise<SurveyedVolume[]> {
+  const { pool } = context;
+  const cluster = pool.cluster();
+  const disks = openWorkerDisks(
+    context,
+    lost.hasApi ? (await cluster.observe(context)).nodes : new Map(),
+  );
+  const bound = volumes.filter(
+    ({ spec, status }) => status.phase === "Bound" && !isInterimClaim(spec.claimRef),
+  );
+  const seen = await observeLocalData(bound, disks);
+  const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
+  const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");
+
+  const judge = async (
+    volume: PersistentVolume,
+    node = "",
+  ): Promise<Pick<SurveyedVolume, "data" | "doubt">> => {
+    if (volume.spec.csi?.driver.endsWith(".csi.ceph.com")) {
+      const isGone = lost.isCephLost || (asksCeph && (await isVolumeDataGone(context, volume)));
+      return isGone ? { data: "gone", doubt: "Ceph lost" } : { data: "unknown" };
+    }
+    if (lostNodes.includes(node)) return { data: "gone" };
+    const { data = "unknown", loss } = seen.get(volume) ?? {};
+    if (loss?.cause === "node left") return { data: "gone", doubt: "worker left" };
+    return { data: loss ? "gone" : data };
+  };
+  const surveyed: SurveyedVolume[] = [];
+  for (const volume of bound) {
+    const { metadata, spec } = volume;
+    const node = localVolumeNode(volume, disks.nodes);
+    surveyed.push({
+      name: metadata.name,
+      node,
+      since: volumeChosenAt(volume),
+      isChosen: CLAIM_DATA_SINCE in metadata.annotations,
+      isBeingAttached: RESTORING_CLAIM in metadata.annotations || isVolumeReattaching(volume),
+      restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
+      claim: pvcTitle(spec.claimRef),
+      ...(await judge(volume, node)),
+    });
+  }
+  return surveyed;
+}

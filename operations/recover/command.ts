@@ -1,0 +1,137 @@
+/** `pulumi-microvm recover`: brings a site back after it has lost hosts, quorum or state. */
+import { isDeepStrictEqual } from "node:util";
+import { withPrivateDirectory } from "../../base/privateDirectory";
+import { ownCommand } from "../../contract/commands";
+import { LOCK_HOLDER_ENV } from "../../contract/recovery";
+import { withJobLock } from "../lock/jobLock";
+import { watchState } from "../pulumi/runner";
+import { readSiteModel, siteFile } from "../stack/site";
+import { readRecordedState } from "../stack/state";
+import type { StackFlags, StackState } from "../stack/state";
+import { CliError, EXIT, failUsage } from "../terminal/errors";
+import type { ExitCode } from "../terminal/errors";
+import { runInterruptibly } from "../terminal/interrupt";
+import { confirmByTypingName } from "../terminal/question";
+import { bareStackName } from "../terminal/target";
+import type { Terminal } from "../terminal/terminal";
+import { findSiteLosses } from "./losses";
+import { planRecovery } from "./plan";
+import type { RecoveryOptions, RecoveryPlan } from "./plan";
+import { formatRecoveryPlan } from "./planText";
+import { changedSincePlan, requireSameSite, withChildVariable } from "./runs";
+import { openSiteToRecover, refuseAnsweringVms, surveySite, withSiteHosts } from "./site";
+import type { SiteToRecover } from "./site";
+import { withStackForRecovery } from "./stack";
+import { carryOutRecovery } from "./steps";
+
+export interface RecoverFlags extends RecoveryOptions {
+  /** The name of the stack, in place of the question. */
+  confirm?: string;
+}
+
+export function recoverCommand(
+  terminal: Terminal,
+  flags: StackFlags,
+  options: RecoverFlags,
+): Promise<ExitCode> {
+  return withStackForRecovery(flags, async (keepStack) => {
+    const model = readSiteModel(terminal, await siteFile(flags.directory, flags.stack));
+    if (model.copies !== undefined) {
+      failUsage("a copy is not recovered, but made anew", `See: ${ownCommand("copy --help")}`);
+    }
+    return runInterruptibly(async (signal) => {
+      const site = await openSiteToRecover({ terminal, flags, model, signal });
+      return withPrivateDirectory((scratch) => recover(site, { ...options, scratch }, keepStack));
+    });
+  });
+}
+
+async function recover(
+  site: SiteToRecover,
+  options: RecoverFlags & { scratch: string },
+  keepStack: () => Promise<void>,
+): Promise<ExitCode> {
+  const { terminal, flags, signal } = site;
+  const name = bareStackName(flags.stack);
+  const requireSameState = await watchState(flags, "recover");
+  const state = await readRecordedState(terminal, flags.directory, flags.stack);
+  const plan = await terminal.during("looking at the hosts and the backups", () =>
+    withSiteHosts(site, async (context) => {
+      const made = await planRecovery(context, site, state, options);
+      if (made !== undefined) await context.pool.clusterLock.requireFree(context, "recover");
+      return made;
+    }),
+  );
+  if (plan === undefined) {
+    terminal.print(
+      `No host, quorum or claim of ${name} is known to be lost, so nothing was changed.\n` +
+        `To start or repair its VMs: ${ownCommand("up")}`,
+    );
+    return EXIT.done;
+  }
+  terminal.print(formatRecoveryPlan(plan));
+  await confirmByTypingName(terminal, `Type ${name} to recover: `, name, options.confirm, signal);
+  await keepStack();
+
+  const faults = await withClusterLocked(site, (locked) =>
+    withJobLock(terminal, { ...flags, recoverLock: true }, async (onStart) => {
+      await requireSameState();
+      await requireSameLosses(locked, state, plan, options);
+      return carryOutRecovery(locked, plan, onStart);
+    }),
+  ).catch((error: unknown) => {
+    if (!signal.aborted) throw error;
+    const remedy = `Continue it before anything else: ${ownCommand("recover")}`;
+    throw new CliError("the recovery was cancelled before its end", EXIT.failed, remedy);
+  });
+  return reportResult(terminal, name, plan, faults);
+}
+
+/** The runs of Pulumi in the work share the lock. */
+function withClusterLocked<T>(
+  site: SiteToRecover,
+  work: (site: SiteToRecover) => Promise<T>,
+): Promise<T> {
+  return withSiteHosts(site, (context) => {
+    const { clusterLock } = context.pool;
+    return clusterLock.hold(
+      context,
+      ({ signal }) =>
+        withChildVariable(LOCK_HOLDER_ENV, clusterLock.holder, () => work({ ...site, signal })),
+      "recover",
+    );
+  });
+}
+
+/** A host, a VM or the quorum can have come back while the question was open. */
+async function requireSameLosses(
+  site: SiteToRecover,
+  state: StackState | undefined,
+  plan: RecoveryPlan,
+  { lostDisk = [] }: RecoveryOptions,
+): Promise<void> {
+  await requireSameSite(site);
+  await withSiteHosts(site, async (context) => {
+    const survey = await surveySite(context, site, state);
+    const losses = findSiteLosses(survey, lostDisk);
+    if (!isDeepStrictEqual(losses, plan.losses)) throw changedSincePlan("what is lost");
+    await refuseAnsweringVms(context, site.model, survey, losses);
+  });
+}
+
+function reportResult(
+  terminal: Terminal,
+  name: string,
+  plan: RecoveryPlan,
+  left: string[],
+): ExitCode {
+  if (left.length > 0) {
+    const result = terminal.paint("yellow", `${name} runs, but is not whole yet.`);
+    terminal.print([...left, `${result} For details: ${ownCommand("status")}`].join("\n"));
+    return EXIT.findings;
+  }
+  const isNew = plan.losses.isClusterLost && plan.backup === undefined;
+  const result = terminal.paint("green", `${name} is recovered.`);
+  terminal.print(`${result} Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`);
+  return EXIT.done;
+}

@@ -1,0 +1,59 @@
+/**
+ * Backs up the recovered cluster and its claims. Until then, no backup knows the new volumes, and a
+ * further loss would go back to the old ones.
+ */
+import { within } from "../../base/wait";
+import { listBackupSchedules } from "../../clients/k8up/objects";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import { ownCommand } from "../../contract/commands";
+import type { Context } from "../../provider/lifecycle/resource";
+import { backUpClaimsAndReport } from "../backups/claims/command";
+import { backUpClusterAndReport } from "../backups/cluster/backup";
+import { withClusterApi } from "../stack/releasedVolumes";
+import { errorText } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+
+const CLUSTER_SECONDS = 3600;
+const POD_START_MS = 300_000;
+
+/**
+ * Returns a line for each backup that is missing. `waiting`: the claims that lack their data. K8up
+ * backs up whole namespaces, and a lost volume would keep its pod from starting.
+ */
+export async function makeFinalBackups(
+  context: Context,
+  terminal: Terminal,
+  waiting: readonly string[],
+): Promise<string[]> {
+  const { cluster } = context.pool.config;
+  if (cluster === undefined) return [];
+  const missing: string[] = [];
+  const attempt = async (what: string, words: string, work: () => Promise<boolean>) => {
+    const isDone = await work().catch((error: unknown) => {
+      context.signal.throwIfAborted();
+      terminal.note(`error: ${errorText(error)}`);
+      return false;
+    });
+    if (!isDone) missing.push(`The backup of ${what} has failed. Repeat it: ${ownCommand(words)}`);
+  };
+
+  if (cluster.backup !== undefined) {
+    const call = within(context, CLUSTER_SECONDS);
+    await attempt("the recovered cluster", "backup", () => backUpClusterAndReport(terminal, call));
+  }
+  await withClusterApi(context, "claims", async (api) => {
+    const objects = new KubeRestClient(api, context);
+    const work = { objects, call: context, podStartMs: POD_START_MS };
+    for (const schedule of await listBackupSchedules(objects)) {
+      const { namespace } = schedule;
+      const words = `claims backup ${namespace}`;
+      if (waiting.some((claim) => claim.startsWith(`${namespace}/`))) {
+        const later = `When they have their data: ${ownCommand(words)}`;
+        missing.push(`The claims of ${namespace} have no new backup. ${later}`);
+      } else {
+        await attempt(namespace, words, () => backUpClaimsAndReport(terminal, work, schedule));
+      }
+    }
+  });
+  return missing;
+}

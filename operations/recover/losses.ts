@@ -1,0 +1,172 @@
+/**
+ * Decides what a site has lost. Pure. Whatever could not be read counts as surviving.
+ *
+ * Example: hv2 has `forget: true`, and the site now has kc1 and kw2 on hv1, which lacks them. So
+ * both VMs are lost. kc1 was the only controller, so the cluster is lost too.
+ */
+import { moveRecordPath } from "../../clients/host/vmPlace";
+import { quorumSize } from "../../clients/k0s/members";
+import { ownCommand } from "../../contract/commands";
+import { isController } from "../../contract/names";
+import { list } from "../../contract/plural";
+import { CliError, EXIT } from "../terminal/errors";
+import type { SurveyedHost, SurveyedMember } from "./cluster/survey";
+
+export interface PlacedVm {
+  name: string;
+  host: string;
+  address: string;
+}
+
+/** What the state has of the site. */
+export interface RecordedSite {
+  hosts: Record<string, { machineId: string; hasSameKey: boolean }>;
+  /** VM -> its host. */
+  vms: Record<string, string>;
+  /** The addresses of the controllers. */
+  controllers: string[];
+  caFingerprint: string | undefined;
+}
+
+export interface SiteSurvey {
+  /** The hosts with `forget: true`. */
+  forgotten: string[];
+  /** Those that have answered. */
+  hosts: SurveyedHost[];
+  /** As the site places them. */
+  vms: PlacedVm[];
+  members: SurveyedMember[];
+  /** Undefined without a state. */
+  recorded: RecordedSite | undefined;
+}
+
+export interface SiteLosses {
+  /** Forgotten hosts that the state still has. */
+  gone: string[];
+  /** Hosts that are not the machine, or lack the disk, that the state has recorded. */
+  reinstalled: string[];
+  /** The VMs that no host has. */
+  newVms: PlacedVm[];
+  /** The VMs that the site leaves on a forgotten host. */
+  unreplaced: PlacedVm[];
+  isClusterLost: boolean;
+}
+
+export function refuseRecovery(what: string, remedy: string): never {
+  throw new CliError(`${what}; nothing was changed`, EXIT.blocked, remedy);
+}
+
+/** `lostDisks`: the hosts of which the user says that their disk is lost. */
+export function findSiteLosses(survey: SiteSurvey, lostDisks: readonly string[]): SiteLosses {
+  const { forgotten, hosts, vms, recorded } = survey;
+  refuseUnmountedDisks(survey, lostDisks);
+  const absent = vms.filter(({ name, host }) => {
+    const own = hosts.find((one) => one.name === host);
+    return own === undefined ? forgotten.includes(host) : !(name in own.vms);
+  });
+  const losses = {
+    gone: forgotten.filter((name) => recorded?.hosts[name] !== undefined),
+    reinstalled: hosts.filter((one) => isReinstalled(one, recorded)).map((one) => one.name),
+    newVms: absent.filter(({ host }) => !forgotten.includes(host)),
+    unreplaced: absent.filter(({ host }) => forgotten.includes(host)),
+  };
+  for (const vm of absent) refuseSurvivorElsewhere(vm, hosts);
+  for (const vm of vms) refuseOutdatedCopy(vm, hosts);
+  return { ...losses, isClusterLost: hasLostCluster(survey) };
+}
+
+function isReinstalled(
+  { name, machineId, hasRecords }: SurveyedHost,
+  recorded: RecordedSite | undefined,
+): boolean {
+  const before = recorded?.hosts[name];
+  return before !== undefined && (before.machineId !== machineId || !hasRecords);
+}
+
+function refuseUnmountedDisks({ hosts, recorded }: SiteSurvey, lostDisks: readonly string[]): void {
+  const isSameMachine = ({ name, machineId }: SurveyedHost): boolean =>
+    recorded?.hosts[name]?.machineId === machineId && recorded.hosts[name].hasSameKey;
+  const names = hosts
+    .filter((one) => !one.hasRecords && isSameMachine(one))
+    .map(({ name }) => name);
+  if (names.every((name) => lostDisks.includes(name))) return;
+  refuseRecovery(
+    `the records on ${list(names)} are gone, but NixOS was not installed again`,
+    "If the disk of /var/lib is only not mounted, mount it. If that disk is lost, run: " +
+      ownCommand(`recover --lost-disk ${names.join(" ")}`),
+  );
+}
+
+/** It would pass for surviving data, though a backup may be newer. */
+function refuseOutdatedCopy({ name, host }: PlacedVm, hosts: readonly SurveyedHost[]): void {
+  if (!hosts.some((one) => one.name === host && one.outdated.includes(name))) return;
+  refuseRecovery(
+    `${host} has an outdated copy of ${name}, which a move has left`,
+    `To go on with that data, delete ${moveRecordPath(name)} on ${host}. To use the backups ` +
+      `instead, erase it: ${ownCommand(`purge --erase ${name} --host ${host}`)}\n  ` +
+      "Then repeat this command.",
+  );
+}
+
+function refuseSurvivorElsewhere({ name, host }: PlacedVm, hosts: readonly SurveyedHost[]): void {
+  const other = hosts.find(({ vms }) => name in vms);
+  if (other === undefined) return;
+  refuseRecovery(
+    `${name} is not lost: the site has it on ${host}, but it is on ${other.name}`,
+    `Set hypervisor: ${other.name} for it. You can move it after the recovery.`,
+  );
+}
+
+/** Whether the controllers that may have data are too few for a quorum. */
+export function hasLostCluster({
+  members,
+  recorded,
+}: Pick<SiteSurvey, "members" | "recorded">): boolean {
+  const controllers = members.filter(({ role }) => isController(role));
+  if (controllers.length === 0 || controllers.some(({ answers }) => answers)) return false;
+  if (controllers.some(({ isBeingRestored }) => isBeingRestored)) return true;
+  const survivors = controllers.filter(({ data }) => data !== "no").map(({ address }) => address);
+  const listed = controllers.flatMap(({ peers }) => (peers ? [peers] : []));
+  // Without etcd's own list, either the state or the site can be the outdated one.
+  const assumed = [controllers.map(({ address }) => address), recorded?.controllers ?? []];
+  return !(listed.length > 0 ? listed : assumed).some(
+    (voters) => voters.filter((one) => survivors.includes(one)).length >= quorumSize(voters.length),
+  );
+}
+
+/** Throws unless a lost cluster can be replaced: by its backup, or by a new one. */
+export function requireReplaceableCluster(survey: SiteSurvey): void {
+  const { members, forgotten } = survey;
+  const controllers = members.filter(({ role }) => isController(role));
+  if (controllers.every(({ host }) => forgotten.includes(host))) {
+    const names = list(controllers.map(({ name }) => name));
+    refuseRecovery(
+      "the site has no controller on a host that remains",
+      `Set another hypervisor for ${names}, and run: ${ownCommand("recover")}`,
+    );
+  }
+  const stopped = members.filter(
+    ({ running, host }) => running === false && !forgotten.includes(host),
+  );
+  if (stopped.length > 0) {
+    refuseRecovery(
+      `the site stops ${list(stopped.map(({ name }) => name))}, but each member must take part`,
+      "Remove running: false until the recovery has ended, and repeat this command.",
+    );
+  }
+  refuseUnknownVms(survey);
+}
+
+/** A VM that is no member by this site may be a controller of a cluster that works. */
+function refuseUnknownVms({ members, hosts, vms, recorded }: SiteSurvey): void {
+  const lacksController = recorded?.controllers.some(
+    (one) => !members.some(({ address, role }) => address === one && isController(role)),
+  );
+  const known = (lacksController ? members : vms).map(({ name }) => name);
+  const others = hosts.flatMap((host) => Object.keys(host.vms)).filter((vm) => !known.includes(vm));
+  if (others.length === 0) return;
+  refuseRecovery(
+    `the hosts have VMs that may be controllers which the site lacks: ${list(others)}`,
+    "Use the newest site, and keep its VMs and their roles until the recovery has ended.",
+  );
+}

@@ -1,0 +1,89 @@
+/** Observes the volumes, the disks and the backups of the claims. Changes nothing. */
+import { z } from "zod";
+import { listBackupSchedules } from "../../clients/k8up/objects";
+import { pvcTitle } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import type { TreeObject } from "../../gitops/tree/objects";
+import type { Context } from "../../provider/lifecycle/resource";
+import { searchMemberDisks } from "../../provider/survey/directories";
+import { listClaimBackupsInStores } from "../backups/cluster/search";
+import type { BackupSearch } from "../backups/cluster/search";
+import type { ClaimFacts } from "./claimFacts";
+import type { SurveyedVolume } from "./cluster/volumes";
+
+/** The volumes that the recovered cluster will have. */
+export interface KnownVolumes extends Pick<ClaimFacts, "cluster"> {
+  all: readonly PersistentVolume[];
+  /** The bound ones of apps. */
+  surveyed: readonly SurveyedVolume[];
+}
+
+export async function observeClaimFacts(
+  context: Context,
+  search: BackupSearch,
+  known: KnownVolumes,
+  { recovery, lostVms }: Pick<ClaimFacts, "recovery"> & { lostVms: readonly string[] },
+): Promise<ClaimFacts> {
+  const { cluster, surveyed: volumes } = known;
+  const isRunning = cluster.state === "running";
+  const needsBackups =
+    !isRunning ||
+    volumes.some(({ data }) => data === "gone") ||
+    (recovery !== undefined && (recovery.isClusterReplaced || recovery.steps.length > 0));
+  const stores = await listClaimBackupsInStores(needsBackups ? search : { ...search, objects: [] });
+  // A chart or a program can have made a schedule that the tree does not show.
+  const schedules = isRunning
+    ? await listBackupSchedules(context.pool.cluster().objects(context))
+    : [];
+  const unlisted = schedules
+    .map(({ namespace }) => namespace)
+    .filter((namespace) => !stores.opened.includes(namespace));
+  return {
+    cluster,
+    volumes,
+    recovery,
+    ...(await observeDisks(context, known, lostVms)),
+    stated: await listStatedClaims(search.objects),
+    ...stores,
+    unopened: [...stores.unopened, ...unlisted],
+  };
+}
+
+async function observeDisks(
+  context: Context,
+  { all, surveyed }: KnownVolumes,
+  lostVms: readonly string[],
+): Promise<Pick<ClaimFacts, "directories" | "unreadVms">> {
+  const missed = surveyed.filter(({ data }) => data === "gone").map(({ name }) => name);
+  const released = all.filter(({ status }) => status.phase !== "Bound");
+  const inUse = all.filter((one) => !released.includes(one) && !missed.includes(one.metadata.name));
+  const formerClaims = new Map(
+    released.map(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)]),
+  );
+  const { directories, unread } = await searchMemberDisks(context, inUse, "whole");
+  return {
+    directories: directories.map((one) => ({ ...one, releasedFrom: formerClaims.get(one.volume) })),
+    unreadVms: unread.map(({ vm }) => vm).filter((vm) => !lostVms.includes(vm)),
+  };
+}
+
+const statefulSet = z.object({
+  replicas: z.int().min(0).max(1000).default(1),
+  ordinals: z.object({ start: z.int().default(0) }).prefault({}),
+  volumeClaimTemplates: z.array(z.object({ metadata: z.object({ name: z.string() }) })),
+});
+
+/** The claims of the tree, and those of its StatefulSets. A chart's claims are not known here. */
+export async function listStatedClaims(objects: readonly TreeObject[]): Promise<string[]> {
+  const claims = objects.filter(({ kind }) => kind === "PersistentVolumeClaim").map(pvcTitle);
+  for (const { namespace, name, read } of objects.filter(({ kind }) => kind === "StatefulSet")) {
+    const spec = statefulSet.safeParse((await read()).object["spec"]).data;
+    if (spec === undefined) continue;
+    for (const { metadata } of spec.volumeClaimTemplates) {
+      for (let index = 0; index < spec.replicas; index++) {
+        claims.push(`${namespace}/${metadata.name}-${name}-${spec.ordinals.start + index}`);
+      }
+    }
+  }
+  return claims;
+}

@@ -1,0 +1,231 @@
+/** Observes a site and its backups, and lets the planners decide. Changes nothing. */
+import { listPersistentVolumes } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import { withFingerprintColons } from "../../components/providerInputs";
+import type { RecoveryRecord } from "../../contract/recovery";
+import type { Context } from "../../provider/lifecycle/resource";
+import { GITEA_CLAIM } from "../../provider/resources/member/giteaVolume";
+import { readRecoveryRecord } from "../../provider/survey/recoveryRecord";
+import type { SiteModel } from "../../site/model";
+import {
+  findBackupIdentities,
+  listClusterBackupsToTry,
+  openNewestClusterBackup,
+} from "../backups/cluster/search";
+import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
+import { evaluateFlake } from "../stack/site";
+import type { StackState } from "../stack/state";
+import { readTreeOffline } from "../stack/tree";
+import type { Terminal } from "../terminal/terminal";
+import type { ClaimFacts, PlannedClaim } from "./claimFacts";
+import { planClaimsForRecovery } from "./claimPlan";
+import { surveyVolumes } from "./cluster/volumes";
+import type { SurveyedVolume } from "./cluster/volumes";
+import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
+import type { SiteLosses, SiteSurvey } from "./losses";
+import { observeClaimFacts } from "./observeClaims";
+import type { KnownVolumes } from "./observeClaims";
+import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
+import { judgeOpenRecovery } from "./record";
+import {
+  refuseClosedSite,
+  refuseUnfitKeys,
+  refuseUnreadWorkers,
+  refuseWithoutLostCluster,
+} from "./refusals";
+import { refuseAnsweringVms, surveySite } from "./site";
+import type { SiteToRecover } from "./site";
+
+export interface RecoveryOptions {
+  /** The file or the name of a backup of the cluster. Default: the newest one that is found. */
+  backup?: string;
+  identity?: string;
+  lostDisk?: string[];
+  newCluster?: boolean;
+  skipUnreadable?: boolean;
+}
+
+export interface RecoveryPlan {
+  survey: SiteSurvey;
+  losses: SiteLosses;
+  /** Only for a lost cluster. Without it, the cluster is made anew. */
+  backup: OpenedClusterBackup | undefined;
+  facts: ClaimFacts;
+  claims: PlannedClaim[];
+  isCephLost: boolean;
+  /** That of an interrupted recovery. */
+  record: RecoveryRecord | undefined;
+  remarks: string[];
+}
+
+/** What the hosts and the running cluster tell. */
+interface Damage extends Pick<RecoveryPlan, "survey" | "losses" | "record"> {
+  /** Undefined if no API answers. */
+  live: KnownVolumes | undefined;
+}
+
+/** Undefined if nothing is lost. `scratch`: a private directory, which gets the backup. */
+export async function planRecovery(
+  context: Context,
+  site: SiteToRecover,
+  state: StackState | undefined,
+  options: RecoveryOptions & { scratch: string },
+): Promise<RecoveryPlan | undefined> {
+  const { model } = site;
+  const damage = await observeDamage(context, site, state, options);
+  const { survey, losses, record, live } = damage;
+  refuseUnfitRequest(model, damage, options);
+  if (isIntact(damage)) return undefined;
+  await refuseAnsweringVms(context, model, survey, losses);
+  await refuseCrowdedHosts(context, model, losses);
+
+  const search = await prepareBackupSearch(site, options);
+  const needsBackup = losses.isClusterLost && options.newCluster !== true;
+  const backup = needsBackup
+    ? await chooseClusterBackup(context, model, survey, search, options)
+    : undefined;
+  refuseUnfitKeys(model, losses, losses.isClusterLost && backup === undefined);
+  await refuseBrokenFlake(site);
+
+  const lostVms = vmsWithoutDisks(survey, losses);
+  const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
+  const recovery = record && judgeOpenRecovery(record, hasLostMachines(survey, losses), Date.now());
+  const facts = await observeClaimFacts(context, search, known, { recovery, lostVms });
+  const claims = planClaimsForRecovery(facts);
+  refuseUnreadWorkers(survey, facts, claims);
+  const isCephLost = hasLostCeph(model, lostVms);
+  const remarks = [...new Set(search.remarks)];
+  return { survey, losses, backup, facts, claims, isCephLost, record, remarks };
+}
+
+async function observeDamage(
+  context: Context,
+  site: SiteToRecover,
+  state: StackState | undefined,
+  { lostDisk = [] }: RecoveryOptions,
+): Promise<Damage> {
+  const survey = await surveySite(context, site, state);
+  const losses = findSiteLosses(survey, lostDisk);
+  const damage = { survey, losses, record: await readRecoveryRecord(context), live: undefined };
+  if (!survey.members.some(({ answers }) => answers)) return damage;
+  const all = await listPersistentVolumes(context.pool.cluster().objects(context));
+  const surveyed = await surveyAppVolumes(context, site.model, damage, all);
+  return { ...damage, live: { cluster: { state: "running" }, all, surveyed } };
+}
+
+const isIntact = ({ survey, losses, record, live }: Damage): boolean =>
+  record === undefined &&
+  !hasLostMachines(survey, losses) &&
+  survey.recorded !== undefined &&
+  !live?.surveyed.some(({ data }) => data === "gone");
+
+function refuseUnfitRequest(model: SiteModel, damage: Damage, options: RecoveryOptions): void {
+  refuseClosedSite(model, isIntact(damage));
+  if (damage.losses.isClusterLost) requireReplaceableCluster(damage.survey);
+  else if (damage.record === undefined) {
+    refuseWithoutLostCluster(model, options, isIntact(damage) && damage.live === undefined);
+  }
+}
+
+/** The GitOps tree has the addresses of the stores, and their keys. */
+async function prepareBackupSearch(
+  { model, flags, signal }: SiteToRecover,
+  { scratch, skipUnreadable }: RecoveryOptions & { scratch: string },
+): Promise<BackupSearch> {
+  const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
+  await refuseUnpushableTree(model, tree);
+  return {
+    objects: tree?.read.objects ?? [],
+    ageKey: tree?.ageKey,
+    scratch,
+    signal,
+    skipsUnreadable: skipUnreadable === true,
+    remarks: [],
+  };
+}
+
+/** The caller shows the progress, and the previews show the warnings. */
+async function refuseBrokenFlake({ terminal, flags, model }: SiteToRecover): Promise<void> {
+  const quiet: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
+  await evaluateFlake(quiet, flags.directory, model);
+}
+
+async function readVolumesOfBackup(
+  context: Context,
+  model: SiteModel,
+  damage: Damage,
+  backup: OpenedClusterBackup | undefined,
+): Promise<KnownVolumes> {
+  if (backup?.verified.volumes === undefined) {
+    const isNew = model.cluster === undefined || (damage.losses.isClusterLost && !backup);
+    return { cluster: { state: isNew ? "new" : "not read" }, all: [], surveyed: [] };
+  }
+  const { volumes: all, made } = backup.verified;
+  const surveyed = await surveyAppVolumes(context, model, damage, all);
+  return { cluster: { state: "from backup", made: made.getTime() }, all, surveyed };
+}
+
+function hasLostMachines({ recorded }: SiteSurvey, losses: SiteLosses): boolean {
+  const { gone, reinstalled, newVms, isClusterLost } = losses;
+  // An older state can lack the host on which a VM was lost.
+  const hasMoved = newVms.some(({ name, host }) => (recorded?.vms[name] ?? host) !== host);
+  return isClusterLost || hasMoved || gone.length + reinstalled.length > 0;
+}
+
+/** A VM that no host has can still have its images, for example after a destroy. */
+export function vmsWithoutDisks(survey: SiteSurvey, losses: SiteLosses): string[] {
+  const { members, recorded, forgotten, vms } = survey;
+  const absent = [...losses.newVms, ...losses.unreplaced]
+    .map(({ name }) => name)
+    .filter((vm) => !members.some(({ name, data }) => name === vm && data !== "no"));
+  const removed = Object.entries(recorded?.vms ?? {})
+    .filter(([vm, host]) => forgotten.includes(host) && !vms.some(({ name }) => name === vm))
+    .map(([vm]) => vm);
+  return [...absent, ...removed];
+}
+
+/** An OSD needs a volume without a file system. */
+function hasLostCeph({ gitOps, vms }: SiteModel, lost: readonly string[]): boolean {
+  if (!gitOps?.seeds.some(({ name }) => name === "rookCeph")) return false;
+  const withOsds = vms.filter(({ volumes }) => volumes.some(({ fsType }) => fsType === "none"));
+  return withOsds.length > 0 && withOsds.every(({ name }) => lost.includes(name));
+}
+
+/** Without the claim of Gitea: `up` gives it a new volume, and pushes the tree again. */
+async function surveyAppVolumes(
+  context: Context,
+  model: SiteModel,
+  { survey, losses }: Damage,
+  volumes: readonly PersistentVolume[],
+): Promise<SurveyedVolume[]> {
+  const vms = vmsWithoutDisks(survey, losses);
+  const hasGitea = model.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
+  const ofApps = volumes.filter(({ spec }) => !hasGitea || spec.claimRef.name !== GITEA_CLAIM);
+  const hasApi = survey.members.some(({ answers }) => answers);
+  return surveyVolumes(context, ofApps, { vms, hasApi, isCephLost: hasLostCeph(model, vms) });
+}
+
+async function chooseClusterBackup(
+  context: Context,
+  { cluster }: SiteModel,
+  { members, recorded }: SiteSurvey,
+  search: BackupSearch,
+  { backup: given, identity }: RecoveryOptions,
+): Promise<OpenedClusterBackup | undefined> {
+  const stated = cluster?.caFingerprint && withFingerprintColons(cluster.caFingerprint);
+  const ofSurvivor = members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint;
+  const wanted = {
+    name: cluster?.name ?? "",
+    caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
+    identities: findBackupIdentities(search.scratch, search.ageKey, identity),
+  };
+  const sources = await listClusterBackupsToTry(context, search, given);
+  const found = await openNewestClusterBackup(sources, wanted, search);
+  if (found !== undefined || sources.length === 0) return found;
+  refuseRecovery(
+    [...new Set(search.remarks), "no backup of this cluster is usable"].join("\n"),
+    "If you have another one, add: --backup FILE\n  " +
+      (ofSurvivor ? "" : "To restore a cluster with another CA, set cluster.caFingerprint.\n  ") +
+      "For a new cluster from Git, add: --new-cluster",
+  );
+}

@@ -1,0 +1,50 @@
+/**
+ * Refuses before the question what would stop a run of Pulumi halfway through a recovery. No
+ * preview can tell that yet, because it needs the repaired state.
+ */
+import { readFluxSubmodules } from "../../components/gitops/checks";
+import { hostCapacityInputs, hostLinks } from "../../components/vmInputs";
+import type { GitOpsReading } from "../../gitops/readGitOps";
+import { inspectGitCheckout } from "../../gitops/repository";
+import type { Context } from "../../provider/lifecycle/resource";
+import { collectHostDemand } from "../../provider/resources/hypervisor/demand";
+import type { SiteModel } from "../../site/model";
+import { runHostCheck } from "../stack/hostChecks";
+import { refuseRecovery } from "./losses";
+import type { SiteLosses } from "./losses";
+
+export async function refuseCrowdedHosts(
+  context: Context,
+  { hypervisors, vms }: SiteModel,
+  { newVms }: SiteLosses,
+): Promise<void> {
+  for (const hypervisor of hypervisors) {
+    const { name: host, checks } = hypervisor;
+    if (!newVms.some((vm) => vm.host === host)) continue;
+    const facts = await context.pool.get(host).read(context);
+    const own = vms.filter((vm) => vm.hypervisor === host);
+    const wanted = { ...hostLinks(hypervisor), ...hostCapacityInputs(hypervisor, own), host };
+    const required = { ...wanted, ...collectHostDemand(facts, wanted, context.urn) };
+    for (const check of ["memory", "disk"] as const) {
+      if (checks[check] !== "require") continue;
+      const [shortage] = runHostCheck(check, facts, required, false);
+      if (shortage !== undefined) refuseRecovery(`${host}: ${shortage.what}`, shortage.remedy);
+    }
+  }
+}
+
+export async function refuseUnpushableTree(
+  { gitOps }: SiteModel,
+  tree: GitOpsReading | undefined,
+): Promise<void> {
+  if (gitOps?.tree === undefined || gitOps.repository === undefined || !tree?.source) return;
+  const { directory } = gitOps.tree;
+  const checkout = await inspectGitCheckout(directory, tree.source, gitOps.branch);
+  const submodules = await readFluxSubmodules(gitOps, tree, checkout);
+  const faults = [...checkout.faults, ...(submodules?.faults ?? [])];
+  if (faults.length === 0) return;
+  refuseRecovery(
+    `${directory} cannot be pushed to the cluster: ${faults.join("; ")}`,
+    "Correct that, and repeat this command.",
+  );
+}

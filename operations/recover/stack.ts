@@ -1,0 +1,69 @@
+/** The stack of a recovery on a new machine. Pulumi decrypts its settings only for a stack. */
+import { existsSync, readFileSync } from "node:fs";
+import { homedir } from "node:os";
+import { join } from "node:path";
+import { parseDocument } from "yaml";
+import { tryReadFile } from "../../base/files";
+import { findProjectFile } from "../../base/project";
+import { pulumiStdout, stackOption, stackSecrets, tryPulumi } from "../pulumi/runner";
+import { isLoggedInToPulumi, listPulumiStackNames } from "../setup/init/stack";
+import { failUsage } from "../terminal/errors";
+import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
+import { withChildVariable } from "./runs";
+
+/**
+ * Runs the work with a stack, which it creates if the backend lacks it. Without a login, the
+ * backend is this machine. Both are undone unless the work calls `keep`.
+ */
+export function withStackForRecovery<T>(
+  flags: StackFlags,
+  work: (keep: () => Promise<void>) => Promise<T>,
+): Promise<T> {
+  const { directory, stack } = flags;
+  const hasLogin = isLoggedInToPulumi() || hasOwnBackend(directory);
+  const local = `file://${homedir()}`;
+  const withStack = async (): Promise<T> => {
+    let isTemporary = await createIfMissing(flags);
+    try {
+      // Otherwise, a wrong passphrase would look like wrong keys of the store.
+      await stackSecrets(directory, stack);
+      return await work(async () => {
+        isTemporary = false;
+        if (!hasLogin) await pulumiStdout(directory, ["login", local]);
+      });
+    } finally {
+      // Without --force, Pulumi removes only an empty stack.
+      const remove = ["stack", "rm", "--yes", "--preserve-config", ...stackOption(stack)];
+      if (isTemporary) await tryPulumi(directory, remove);
+    }
+  };
+  return hasLogin ? withStack() : withChildVariable("PULUMI_BACKEND_URL", local, withStack);
+}
+
+const hasOwnBackend = (directory: string): boolean =>
+  parseDocument(tryReadFile(findProjectFile(directory) ?? "") ?? "").hasIn(["backend", "url"]);
+
+/** Lists the stacks first: `stack init` replaces a state in S3 that it cannot read. */
+async function createIfMissing({ directory, stack }: StackFlags): Promise<boolean> {
+  const name = bareStackName(stack);
+  if ((await listPulumiStackNames(directory, [])).map(bareStackName).includes(name)) return false;
+  const settings = `Pulumi.${name}.yaml`;
+  if (!existsSync(join(directory, settings))) {
+    failUsage(
+      `the backend has no stack ${name}, and the repository has no ${settings}`,
+      "Check the name of the stack, or get that file from Git.",
+    );
+  }
+  const provider = `--secrets-provider=${readSecretsProvider(join(directory, settings))}`;
+  await pulumiStdout(directory, ["stack", "init", "--no-select", provider, ...stackOption(stack)]);
+  return true;
+}
+
+/** With another provider, `stack init` would replace the key of all secrets in the file. */
+function readSecretsProvider(file: string): string {
+  const settings = parseDocument(readFileSync(file, "utf8"));
+  const stated = settings.get("secretsprovider");
+  if (typeof stated === "string") return stated;
+  return settings.has("encryptionsalt") ? "passphrase" : "default";
+}

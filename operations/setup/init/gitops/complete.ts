@@ -1,0 +1,125 @@
+/** What follows the stack: Flux's manifests, the secrets, the commit. Each step can be repeated. */
+import { randomBytes } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { gitOutput, runGit } from "../../../../base/git";
+import { outputOf, runProgram } from "../../../../base/process";
+import { isSiteModule } from "../../../../base/project";
+import { EXAMPLE_AGE_KEY } from "../../../../components/gitops/exampleKey";
+import { pulumiCommand } from "../../../../contract/commands";
+import { isEmptyYaml } from "../../../../gitops/tree/noObjects";
+import { stackSecrets, setStackSecret } from "../../../pulumi/runner";
+import { CliError, EXIT, errorText } from "../../../terminal/errors";
+import { withSavedPassphrase } from "../../../terminal/passphrase";
+import type { Terminal } from "../../../terminal/terminal";
+import { templateDir, writeAtomically } from "../repository";
+import type { InitArgs } from "../request";
+import { TREE, fluxManifestsPath, readIfExists } from "./prepare";
+import type { GitOpsSetup } from "./prepare";
+import { gitOpsPaths } from "./tree";
+
+export const RESUME_REMEDY = "Correct that, and run the same command with --gitops: it resumes.";
+
+const SOPS = `${TREE}/.sops.yaml`;
+const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
+
+/** Writes Flux's manifests, sets the secrets and commits. `paths`: the other files of init. */
+export async function finishGitOpsSetup(
+  terminal: Terminal,
+  init: InitArgs,
+  gitOps: GitOpsSetup,
+  paths: readonly string[],
+): Promise<void> {
+  const step = <T>(name: string, work: () => Promise<T>): Promise<T> =>
+    terminal.during(name, work).catch((error: unknown) => {
+      const what = `the site is written, but not ready:\n  ${name} failed: ${errorText(error)}`;
+      throw new CliError(what, EXIT.failed, RESUME_REMEDY);
+    });
+  const manifests = `${TREE}/${fluxManifestsPath(init.shortStack)}`;
+  const file = join(init.directory, manifests);
+  // A site that already had the tree may have an empty file.
+  if (gitOps.manifests !== undefined && isEmptyYaml(readIfExists(file) ?? "")) {
+    writeAtomically(file, gitOps.manifests, 0o666);
+  }
+  await step("setting the secrets", () => withSavedPassphrase(() => setSecrets(init, gitOps)));
+  await step("git commit", () => commit(init, manifests, paths));
+}
+
+/** Existing secrets stay. */
+async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetup): Promise<void> {
+  const { directory, stack, root } = init;
+  const secrets = await stackSecrets(directory, stack);
+  if (!secrets.has("giteaPassword")) {
+    await setStackSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
+  }
+
+  const rules =
+    readIfExists(join(directory, SOPS)) ?? readFileSync(join(templateDir(root), SOPS), "utf8");
+  const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
+  if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
+    const own = readIfExists(copiesKeyFile) ?? (await newKey(copiesKeyFile));
+    await setStackSecret(directory, stack, "ageKey", own);
+  }
+  const hasKey = copiesKeyFile !== undefined || secrets.has("ageKey");
+  if (hasKey && !hasExample) return;
+  const stated = copiesKeyFile === undefined ? secrets.get("ageKey") : undefined;
+  const key = stated ?? readIfExists(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
+  const recipient = key === undefined ? undefined : await recipientOf(key);
+  if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
+    throw new Error(
+      `${SOPS} has a key that is not in ${keyFile}. Give the stack its private key: ` +
+        pulumiCommand("config set", "--secret ageKey <KEY_FILE"),
+    );
+  }
+  if (hasExample) {
+    const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_AGE_KEY, recipient);
+    writeAtomically(join(directory, SOPS), text, 0o666);
+  }
+  if (!hasKey) await setStackSecret(directory, stack, "ageKey", key);
+}
+
+/** age-keygen creates the file with mode 0600, and overwrites none. */
+async function newKey(file: string): Promise<string> {
+  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+  await outputOf("age-keygen", ["-o", file]);
+  return readFileSync(file, "utf8");
+}
+
+/** Of the first identity. The message of age-keygen may quote the key, so it is left out. */
+async function recipientOf(key: string): Promise<string> {
+  const { stdout } = await runProgram("age-keygen", ["-y"], { input: key });
+  const recipient = /^age1\w+/.exec(stdout)?.[0];
+  if (recipient !== undefined) return recipient;
+  throw new Error("the secret ageKey, or else the project's file in ~/.config/sops/age, is no key");
+}
+
+/** Commits what --gitops changes, and the files of init that no commit has. Only once. */
+async function commit(init: InitArgs, manifests: string, paths: readonly string[]): Promise<void> {
+  const { directory: cwd, sitePath, shortStack } = init;
+  const git = (...args: string[]): Promise<string> => gitOutput(cwd, args);
+  const committed = async (path: string): Promise<string> =>
+    (await runGit(cwd, ["show", `HEAD:${path}`])).stdout;
+  const settings = `Pulumi.${shortStack}.yaml`;
+  const isDone =
+    !isEmptyYaml(await committed(manifests)) &&
+    // A module may compute the path.
+    (isSiteModule(sitePath) ||
+      (await committed(sitePath)).includes(fluxManifestsPath(shortStack))) &&
+    (await committed(settings)).includes(":ageKey:");
+  if (isDone) return;
+
+  const own = [sitePath, settings, SOPS, manifests, ...gitOpsPaths(init).map(([path]) => path)];
+  const existing = own.filter((path) => existsSync(join(cwd, path)));
+  await git("add", "--force", "--", ...existing);
+  const staged = async (...args: string[]): Promise<string[]> =>
+    (await git("diff", "--cached", "--name-only", "--no-renames", "-z", ...args))
+      .split("\0")
+      .filter(Boolean);
+  const files = new Set([
+    ...(await staged("--", ...existing)),
+    ...(await staged("--diff-filter=A", "--", ...paths)),
+  ]);
+  if (files.size === 0) return;
+  const message = `--message=Let Flux run the cluster of ${shortStack}`;
+  await git("commit", "--quiet", "--only", message, "--", ...files);
+}

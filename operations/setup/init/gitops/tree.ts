@@ -1,0 +1,120 @@
+/** The files of the tree that a stack gets from the template. Nothing is written here. */
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { sha256 } from "../../../../base/hash";
+import { failUsage } from "../../../terminal/errors";
+import type { RepoFiles } from "../pin";
+import { templateDir } from "../repository";
+import type { InitArgs } from "../request";
+import { rookYaml } from "./ceph";
+import type { Ceph } from "./ceph";
+import { TREE, fluxClusterPath, readIfExists } from "./prepare";
+import { TEMPLATE_FILE_HASHES } from "./template";
+
+export const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
+export const HELLO_APP_FILE = `${TREE}/apps/hello.yaml`;
+const APPS = `${TREE}/apps/kustomization.yaml`;
+
+export interface GitOpsTreeFiles {
+  /** Those that are missing or must change. */
+  files: RepoFiles;
+  /** Whether Flux will apply the first app. */
+  hasApp: boolean;
+  /** Files that the user has edited, and that lack what announcements need. */
+  outdated: string[];
+}
+
+/** Whether another site refers to the tree. */
+const isShared = ({ otherSites, sitePath }: InitArgs): boolean =>
+  otherSites.some(({ path, text }) => path !== sitePath && /^[^#\n]*\btree"?:/m.test(text));
+
+/** The values of Ceph name the workers of one stack, so each further stack has its own add-ons. */
+const addOnsPath = (request: InitArgs): string =>
+  isShared(request) ? `infrastructure-${request.shortStack}` : "infrastructure";
+
+/** Each file of the tree that the stack needs, with its path in the template. */
+export function gitOpsPaths(request: InitArgs): [path: string, source: string][] {
+  const folders = [
+    [fluxClusterPath(request.shortStack), fluxClusterPath("prod")],
+    [addOnsPath(request), "infrastructure"],
+    ["apps", "apps"],
+  ] as const;
+  return folders.flatMap(([folder, source]) =>
+    readdirSync(join(templateDir(request.root), TREE, source)).map((name): [string, string] => [
+      `${TREE}/${folder}/${name}`,
+      `${TREE}/${source}/${name}`,
+    ]),
+  );
+}
+
+/** Whether an earlier release wrote this text, so that replacing it loses no edit of the user. */
+const isReleased = (text: string): boolean =>
+  Object.values(TEMPLATE_FILE_HASHES).some(({ earlier }) => earlier?.includes(sha256(text)));
+
+const presentText = ({ directory }: InitArgs, path: string): string | undefined =>
+  readIfExists(join(directory, path))?.replaceAll("\r\n", "\n");
+
+/** Lists the files to write into the tree. Refuses to change one that the user has edited. */
+export function planGitOpsFiles(request: InitArgs, ceph: Ceph): GitOpsTreeFiles {
+  const files = new Map([...addOnFiles(request, ceph), ...appFiles(request)]);
+  const textOf = (path: string): string =>
+    String(files.get(path)?.content ?? presentText(request, path) ?? "");
+  const addOns = `${TREE}/${addOnsPath(request)}`;
+  const needed = {
+    [`${addOns}/cilium.yaml`]: /^[^#\n]*\bl2announcements\b/m,
+    [`${addOns}/kustomization.yaml`]: /^[^#\n]*\bload-balancer\.yaml/m,
+  };
+  return {
+    files,
+    hasApp: textOf(HELLO_APP_FILE) !== "" && /^[^#\n]*\bhello\.yaml/m.test(textOf(APPS)),
+    outdated: Object.entries(needed).flatMap(([path, part]) =>
+      part.test(textOf(path)) ? [] : path,
+    ),
+  };
+}
+
+/**
+ * Adds the first app only to a tree that has never had it, and that no stack applies yet. So a
+ * deleted app does not return, and a new stack does not change what the others run.
+ */
+function appFiles(request: InitArgs): RepoFiles {
+  const templateText = (path: string): string =>
+    readFileSync(join(templateDir(request.root), path), "utf8");
+  const list = presentText(request, APPS);
+  const hasFile = presentText(request, HELLO_APP_FILE) !== undefined;
+  if (!isShared(request) && !hasFile && (list === undefined || isReleased(list))) {
+    return new Map([HELLO_APP_FILE, APPS].map((path) => [path, { content: templateText(path) }]));
+  }
+  // kustomize fails without the directory, and for a listed file that is missing.
+  if (hasFile || (list !== undefined && list !== templateText(APPS))) return new Map();
+  return new Map([[APPS, { content: templateText(APPS).replace("\n  - hello.yaml", " []") }]]);
+}
+
+function addOnFiles(request: InitArgs, ceph: Ceph): RepoFiles {
+  const hasCeph = ceph.workers.length > 0;
+  const edits: Record<string, (text: string) => string> = {
+    [`${TREE}/${fluxClusterPath("prod")}/infrastructure.yaml`]: (text) =>
+      text.replace(`./${TREE}/infrastructure`, `./${TREE}/${addOnsPath(request)}`),
+    [`${TREE}/infrastructure/kustomization.yaml`]: (text) =>
+      hasCeph ? text : text.replace("- rook-ceph.yaml", "# - rook-ceph.yaml"),
+    [`${TREE}/infrastructure/rook-ceph.yaml`]: (text) => (hasCeph ? rookYaml(text, ceph) : text),
+  };
+  const files: RepoFiles = new Map();
+  const edited: string[] = [];
+  for (const [path, source] of gitOpsPaths(request)) {
+    if ([HELLO_APP_FILE, APPS].includes(path)) continue;
+    const template = readFileSync(join(templateDir(request.root), source), "utf8");
+    const content = edits[source]?.(template) ?? template;
+    const present = presentText(request, path);
+    const isUnedited = present === undefined || present === template || isReleased(present);
+    if (isUnedited) files.set(path, { content });
+    else if (present !== content && content !== template) edited.push(path);
+  }
+  if (edited.length > 0) {
+    failUsage(
+      `--gitops would overwrite your changes in ${edited.join(", ")}`,
+      `Move these files away, run init again, and repeat your changes. Or ${BY_HAND}.`,
+    );
+  }
+  return files;
+}

@@ -1,0 +1,57 @@
+/** The site files of the repository's other stacks. They may not be up yet. */
+import { readFileSync } from "node:fs";
+import { relative } from "node:path";
+import { isSiteModule } from "../../../base/project";
+import { siteFilesByStack } from "../../../base/stackFiles";
+import { parseCopyStackName, copyStackName } from "../../../contract/copies";
+import { unlessThrown } from "../../../contract/errors";
+import { hasCopiesKey } from "../../../site/load";
+import type { SiteModel } from "../../../site/model";
+import { decode } from "../../../site/parse/encoding";
+import { tryLoadSites } from "../../../site/stack";
+import { siteModuleAsYaml } from "./siteModule";
+
+export interface OtherSiteFile {
+  stack: string;
+  file: string;
+  /** From the repository. */
+  path: string;
+  text: string;
+  /** Undefined if the file has errors. */
+  model: SiteModel | undefined;
+}
+
+/** Reads the sites of all stacks but `own`. A site with `copies` has an entry for each copy. */
+export function readOtherSites(directory: string, own: string): OtherSiteFile[] {
+  const files = [...siteFilesByStack(directory)];
+  // The settings of a copy may name the file of its site too.
+  const sites = files.filter(
+    ([stack, file]) =>
+      !files.some(
+        ([of, same]) => of === parseCopyStackName(stack)?.of && same === file && hasCopiesKey(file),
+      ),
+  );
+  return [...new Map(sites.map(([stack, file]) => [file, stack]))]
+    .filter(([, stack]) => stack !== own)
+    .flatMap(([file, stack]) => {
+      const models = tryLoadSites(file, stack);
+      const site = { file, path: relative(directory, file), text: readSiteText(file) };
+      return (models ?? [undefined]).map((model) => ({
+        ...site,
+        stack: model?.copy === undefined ? stack : copyStackName(model.copy),
+        model,
+      }));
+    });
+}
+
+/** The YAML of a site. For a module that fails, its source is all that is known. */
+function readSiteText(file: string): string {
+  const exported = isSiteModule(file) ? unlessThrown(() => siteModuleAsYaml(file)) : undefined;
+  return exported ?? decode(readFileSync(file)).text;
+}
+
+export const entriesWithHostKey = (sites: readonly OtherSiteFile[], hostKey: string) =>
+  sites.flatMap(({ model, ...site }) => {
+    const entry = model?.hypervisors.find(({ endpoint }) => endpoint.hostKey === hostKey);
+    return model === undefined || entry === undefined ? [] : [{ ...site, model, entry }];
+  });

@@ -1,0 +1,102 @@
+/**
+ * Merges the changes of the template into a user's workflow, as Git merges a branch.
+ *
+ * An example: a user has the `destroy.yml` of 0.9.0, with another runner and a further secret. Of
+ * all released versions of that file, the one of 0.9.0 is the nearest, so it is the common base.
+ * The result has what the template has changed since, the runner and the secret.
+ */
+import { cpSync, readdirSync, writeFileSync } from "node:fs";
+import { dirname, join, parse } from "node:path";
+import { gitEnvironment, gitOutput, runGit } from "../../../base/git";
+import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { CliError, EXIT } from "../../terminal/errors";
+import { packageRoot, readFilesBelow } from "../init/pin";
+import type { RepoFiles } from "../init/pin";
+import { templateDir, templateForStack } from "../init/repository";
+import type { InstalledWorkflow } from "./installed";
+
+/** The setting `runs-on`, also if its value is in further lines. */
+const RUNS_ON = /^( +)runs-on:.*(?:\n\1(?: +|- )\S.*)*/m;
+const STACK = /^ +STACK: (?:\$\{\{ (?:vars\.SITE_STACK \|\| )?)?["']?([\w.-]+)(?:["']| *#| *$)/m;
+/** Up to this exit code, `git merge-file` returns the number of conflicts. */
+const MOST_CONFLICTS = 127;
+
+/**
+ * The workflows of earlier releases, the newest first. Each patch leads back from the workflows of
+ * the next newer release to those of the version in its name.
+ */
+export function readEarlierWorkflows(): Promise<RepoFiles[]> {
+  const root = packageRoot();
+  const patches = join(root, "templates", "earlier-workflows");
+  const names = readdirSync(patches).sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
+  return withPrivateDirectory(async (directory) => {
+    for (const forge of [".github", ".gitea"]) {
+      cpSync(join(templateDir(root), forge), join(directory, forge), { recursive: true });
+    }
+    // Within a repository, Git would look for the files at its root.
+    const env = gitEnvironment({ GIT_CEILING_DIRECTORIES: dirname(directory) });
+    const apply = ["-c", "core.autocrlf=false", "apply", "--unidiff-zero"];
+    const releases: RepoFiles[] = [];
+    for (const name of names) {
+      await gitOutput(directory, [...apply, join(patches, name)], { env });
+      releases.push(readFilesBelow(directory));
+    }
+    return releases;
+  });
+}
+
+export interface MergedWorkflow {
+  text: string;
+  hasConflicts: boolean;
+}
+
+export async function mergeWorkflow(
+  { file, text, origin, template }: InstalledWorkflow,
+  releases: readonly RepoFiles[],
+): Promise<MergedWorkflow> {
+  const own = text.replaceAll("\r\n", "\n");
+  const isCopy = parse(file).name !== parse(origin).name;
+  const versions = releases
+    .flatMap((files) => files.get(origin)?.content.toString() ?? [])
+    .map((version) => withOwnSettings(version, own, isCopy));
+  const [base = ""] = versions.sort((a, b) => distance(a, own) - distance(b, own));
+  const merged = await mergeTexts({
+    yours: own,
+    base,
+    template: withOwnSettings(template, own, isCopy),
+  });
+  return own === text ? merged : { ...merged, text: merged.text.replaceAll("\n", "\r\n") };
+}
+
+/**
+ * Gives a template the stack and the runner of the user's file, so that these cause no conflict.
+ * A copy under another name is for another stack, which the common variable must not replace.
+ */
+function withOwnSettings(template: string, own: string, isCopy: boolean): string {
+  const { content } = templateForStack(template, STACK.exec(own)?.[1] ?? "prod");
+  const text = isCopy ? content.replaceAll("vars.SITE_STACK || ", "") : content;
+  const setting = RUNS_ON.exec(own)?.[0];
+  const label = /^ +runs-on: ([\w.-]+)$/.exec(setting ?? "")?.[1];
+  return text.replace(RUNS_ON, (ours) =>
+    label === undefined ? (setting ?? ours) : ours.replace("ubuntu-latest", label),
+  );
+}
+
+/** The number of lines that only one of the texts has. */
+function distance(one: string, other: string): number {
+  const countLines = (text: string): number => new Set(text.split("\n")).size;
+  return 2 * countLines(`${one}\n${other}`) - countLines(one) - countLines(other);
+}
+
+/** The conflict markers show the names of the texts. */
+function mergeTexts(texts: Record<"yours" | "base" | "template", string>): Promise<MergedWorkflow> {
+  return withPrivateDirectory(async (directory) => {
+    for (const [name, text] of Object.entries(texts)) writeFileSync(join(directory, name), text);
+    const args = ["merge-file", "--stdout", "yours", "base", "template"];
+    const { code, stdout, stderr } = await runGit(directory, args);
+    if (code < 0 || code > MOST_CONFLICTS || stdout === "") {
+      throw new CliError(`git merge-file failed: ${stderr.trim()}`, EXIT.failed);
+    }
+    return { text: stdout, hasConflicts: code > 0 };
+  });
+}

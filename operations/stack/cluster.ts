@@ -1,0 +1,72 @@
+/** The cluster of a stack, for commands that do something to it. */
+import { ownCommand } from "../../contract/commands";
+import type { Context } from "../../provider/lifecycle/resource";
+import { CliError, EXIT } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import type { StackHosts } from "./stackHosts";
+import { withStackHosts } from "./state";
+import type { StackFlags, StackState } from "./state";
+
+export const K0S_CLUSTER_TYPE = "microvm:index:K0sCluster";
+const WORK_SECONDS = 3600;
+
+export interface StackCluster {
+  context: Context;
+  /** SHA-256 of the CA in the state. Undefined if no `up` has recorded the cluster. */
+  caFingerprint: string | undefined;
+}
+
+/**
+ * Runs the work with the hosts of the stack, and shows what it does. Ctrl-C cancels it. If the
+ * state is empty, the cluster is that of the site: an `up` records nothing if its preview finds
+ * that all controllers have lost their data.
+ */
+export function withStackCluster<T>(
+  terminal: Terminal,
+  flags: StackFlags,
+  work: (cluster: StackCluster) => Promise<T>,
+): Promise<T> {
+  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> =>
+    work(openStackCluster(terminal, stackHosts, state));
+  return withStackHosts(terminal, flags, withContext, "hosts and cluster");
+}
+
+/** The context for work on the cluster, for a command that has the hosts already. */
+export function openStackCluster(
+  terminal: Terminal,
+  stackHosts: StackHosts,
+  state: StackState,
+): StackCluster {
+  const { urn, caFingerprint } = clusterIdentityInState(state);
+  // Ignores controllers with the data of another cluster. Their backup would replace an older one
+  // of this cluster.
+  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  const context = {
+    ...stackHosts.context(urn, (text) => terminal.note(text)),
+    deadline: Date.now() + WORK_SECONDS * 1000,
+    workSeconds: WORK_SECONDS,
+  };
+  return { context, caFingerprint };
+}
+
+/**
+ * The URN and the CA of the stack's cluster. If the state has no cluster, the URN is constructed.
+ * Records on members contain this URN, but only its stack matters.
+ */
+export function clusterIdentityInState({ resources, config, prefix }: StackState) {
+  if (config.cluster === undefined) throw noClusterError();
+  const found = resources.find(({ type }) => type === K0S_CLUSTER_TYPE);
+  const caFingerprint = found?.outputs["caFingerprint"];
+  return {
+    urn: found?.urn ?? `${prefix}${K0S_CLUSTER_TYPE}::cluster`,
+    caFingerprint: typeof caFingerprint === "string" ? caFingerprint : undefined,
+  };
+}
+
+export function noClusterError(): CliError {
+  return new CliError(
+    "the stack has no cluster",
+    EXIT.failed,
+    `Set \`cluster\` and the roles of its members in the site, and run: ${ownCommand("up")}`,
+  );
+}

@@ -1,0 +1,121 @@
+/** `destroy --erase` and `purge --erase`: the erasure of onDestroy.ts, without the engine. */
+import { ProviderError } from "../../base/errors";
+import { stackOwnership } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { pulumiProjectCommand } from "../../contract/commands";
+import { inputs } from "../../contract/resources/hypervisor";
+import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
+import type { Context } from "../../provider/lifecycle/resource";
+import { claimedOnDestroy, ownVms } from "../../provider/resources/hypervisor/hostRecords";
+import { destroyScope } from "../../provider/resources/hypervisor/onDestroy";
+import {
+  erasureScopeOfClaim,
+  eraseStackData,
+  listStack,
+} from "../../provider/resources/hypervisor/stackObjects";
+import type { ErasePaths, Scope } from "../../provider/resources/hypervisor/stackObjects";
+import { requireMachineId } from "../../provider/resources/shared/fields";
+
+export interface HostData {
+  host: string;
+  machineId: string;
+  scope: Scope;
+  listing: ErasePaths;
+  /** Who erases it: `pulumi destroy` itself, or `eraseHostData`. */
+  erasedBy: "provider" | "command" | "nobody";
+}
+
+export interface DestroyRequest {
+  erase: boolean;
+  clusters: readonly string[];
+  /** All VMs whose data stays: site/protection.ts. */
+  spared: readonly string[];
+}
+
+/** Lists what a destroy finds on a host. `recorded`: its `Hypervisor`, if the state has one. */
+export async function findStackData(
+  context: Context,
+  host: string,
+  recorded: { inputs: WireMap; outputs: WireMap } | undefined,
+  { erase, clusters, spared }: DestroyRequest,
+): Promise<HostData> {
+  const facts = await readOpen(context, host);
+  const { machineId } = facts;
+  const found = async (erasedBy: HostData["erasedBy"], scope: Scope): Promise<HostData> => {
+    return { host, machineId, scope, erasedBy, listing: await listStack(context, host, scope) };
+  };
+  const wanted = recorded && inputs.parse(recorded.inputs);
+  const claimed = erasureScopeOfClaim(facts, context.urn);
+  if (wanted?.copyOf !== undefined && claimed.isCopy) return found("provider", claimed);
+
+  const vms = wanted?.wants.map(({ name }) => name) ?? [];
+  const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
+  if (context.pool.configOf(host).retired) return found("nobody", scope);
+  const stateErases = wanted?.erase !== undefined || wanted?.copyOf !== undefined;
+  if (stateErases && claimedOnDestroy(facts, context.urn) !== "keep") {
+    return found("provider", { ...destroyScope(wanted), spared });
+  }
+  if (!erase) return found("nobody", scope);
+  if (recorded === undefined) {
+    requireReleased(context, host, facts);
+    // VMs that only the state lacks keep their data, so their cluster keeps its backups.
+    if (ownVms(facts, context.urn).length > 0) return found("command", { ...scope, clusters: [] });
+  } else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
+    throw new ProviderError(
+      "foreign",
+      `${host}: its machine-id or its claim has changed since the last up; nothing was changed`,
+      "Run up first, or destroy without --erase.",
+    );
+  }
+  return found("command", scope);
+}
+
+/** Lists what a VM has left on a host. Undefined if the stack has no record of it there. */
+export async function findVmDataOnHost(
+  context: Context,
+  host: string,
+  vm: string,
+  spared: readonly string[],
+): Promise<HostData | undefined> {
+  const { machineId } = await readOpen(context, host);
+  const scope = { isCopy: false, vms: [], clusters: [], spared, isRemoved: true, only: vm };
+  const listing = await listStack(context, host, scope);
+  if (listing.vms.length === 0) return undefined;
+  return { host, machineId, scope, listing, erasedBy: "command" };
+}
+
+/**
+ * Erases the listed data after Pulumi has removed its VMs. Returns what the host has kept, and why.
+ */
+export async function eraseHostData(context: Context, data: HostData): Promise<string[]> {
+  const { host, machineId } = data;
+  const scope = { ...data.scope, isRemoved: true, isReleased: data.scope.only === undefined };
+  const facts = await context.pool.get(host).readAgain(context);
+  requireMachineId(facts, host, machineId);
+  await eraseStackData(context, host, { ...scope, listed: data.listing.identities });
+  return (await listStack(context, host, scope)).kept;
+}
+
+/** The context has only the stack, and not the URN of its `Hypervisor`. */
+function hasClaim(context: Context, { records }: HostFacts): boolean {
+  return [...records].some(
+    ([key, text]) => key.startsWith("hosts/") && stackOwnership(text, context) === "owned",
+  );
+}
+
+function readOpen(context: Context, host: string): Promise<HostFacts> {
+  refuseIfClosed(context, { host }, "read");
+  return context.pool.get(host).read(context);
+}
+
+/** A destroy releases the host. A claim that remains belongs to another state or to a new `up`. */
+function requireReleased(context: Context, host: string, facts: HostFacts): void {
+  if (!hasClaim(context, facts)) return;
+  throw new ProviderError(
+    "foreign",
+    `${host} is in use by this stack, but is not in its state; nothing was erased there`,
+    `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
+      "If it does, run up, and repeat this command.",
+  );
+}

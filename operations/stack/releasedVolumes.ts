@@ -1,0 +1,151 @@
+/** The volumes that have outlived their claim: which there are, and which one a name means. */
+import { ProviderError, errorText } from "../../base/errors";
+import { within } from "../../base/wait";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { withKubeErrors } from "../../clients/kube/failure";
+import type { KubeRequestSender, ObjectApi } from "../../clients/kube/objectClient";
+import {
+  FORMER_RECLAIM_LABEL,
+  allowsNode,
+  pvcTitle,
+  isVolumeReleased,
+  isPvReserved,
+  hasRetainPolicy,
+  listVolumeClaims,
+  listPersistentVolumes,
+} from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
+import type { Context } from "../../provider/lifecycle/resource";
+import { apiStoppedError, isApiStopped } from "../../provider/lifecycle/stoppedApi";
+import { pvClaimNames, coverageOf, unboundIn } from "../../provider/resources/retention/retain";
+
+/** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */
+export const PV_REATTACHING = "pulumi-microvm/reattaching";
+/** Annotates a volume that `reattach` took from its claim. The value names the other volume. */
+export const REPLACED_BY = "pulumi-microvm/replaced-by";
+
+export interface ReleasedVolume {
+  name: string;
+  /** Its former claim: NAMESPACE/NAME. */
+  claim: string;
+  /** As Kubernetes states it: `10Gi`. */
+  size: string;
+  /** When the volume was made, and when it got its state: RFC 3339. */
+  created: string;
+  since: string;
+  /** `reserved`: it waits for the next claim of that name. `erasing`: `purge` has begun. */
+  state: "released" | "reserved" | "erasing";
+  /** The volume that `reattach` gave to the claim in its place. Absent: none. */
+  replacedBy?: string;
+}
+
+export interface RetentionStatus {
+  released: ReleasedVolume[];
+  /** Claims whose volume the next `up` retains. */
+  uncovered: string[];
+  /** Claims that have no volume yet. */
+  unbound: string[];
+  /** Why the volumes could not be read. Absent if they were. */
+  unread?: string;
+}
+
+/**
+ * Reads the retained volumes for `status`. Undefined if the API is stopped, or if a site without
+ * `retainVolumes` has nothing to show.
+ */
+export async function observeRetention(context: Context): Promise<RetentionStatus | undefined> {
+  if (isApiStopped(context)) return undefined;
+  const hasKey = context.pool.config.cluster?.retainVolumes === true;
+  const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
+  const found = await readRetention(objects, hasKey).catch((error: unknown) => {
+    return { released: [], uncovered: [], unbound: [], unread: errorText(error) };
+  });
+  return hasKey || found.released.length > 0 ? found : undefined;
+}
+
+/** Lists released volumes and unprotected claims. Without the key, only those retained earlier. */
+export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<RetentionStatus> {
+  const volumes = await listPersistentVolumes(objects);
+  const claims = hasKey ? await listVolumeClaims(objects) : [];
+  const isListed = (volume: PersistentVolume): boolean =>
+    (hasKey && hasRetainPolicy(volume)) || FORMER_RECLAIM_LABEL in volume.metadata.labels;
+  const released = volumes.filter(
+    (volume) => isReservedByReattach(volume) || (isVolumeReleased(volume) && isListed(volume)),
+  );
+  return {
+    released: released
+      .map(toReleasedVolume)
+      .sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
+    uncovered: pvClaimNames(coverageOf(volumes, claims).uncovered),
+    unbound: unboundIn(claims),
+  };
+}
+
+export const isVolumeReattaching = ({ metadata }: PersistentVolume): boolean =>
+  PV_REATTACHING in metadata.annotations;
+
+/** `reattach` has reserved it, and no claim has it yet. */
+export const isReservedByReattach = (volume: PersistentVolume): boolean =>
+  isPvReserved(volume) && isVolumeReattaching(volume);
+
+export function toReleasedVolume(volume: PersistentVolume): ReleasedVolume {
+  const { metadata, spec, status } = volume;
+  const replacedBy = metadata.annotations[REPLACED_BY];
+  const ofReleased = hasRetainPolicy(volume) ? "released" : "erasing";
+  return {
+    name: metadata.name,
+    claim: pvcTitle(spec.claimRef),
+    size: spec.capacity.storage,
+    created: metadata.creationTimestamp,
+    since: status.lastPhaseTransitionTime ?? metadata.creationTimestamp,
+    state: isPvReserved(volume) ? "reserved" : ofReleased,
+    ...(replacedBy !== undefined && { replacedBy }),
+  };
+}
+
+/** The volume of this name, or those that have or had the claim NAMESPACE/NAME. */
+export const pvsNamed = (all: readonly PersistentVolume[], name: string): PersistentVolume[] =>
+  all.filter(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)].includes(name));
+
+/** Throws unless there is exactly one volume. */
+export function requireOnePv(volumes: readonly PersistentVolume[], name: string): PersistentVolume {
+  const [first, second] = volumes;
+  if (first === undefined) {
+    const remedy = `${ownCommand("status")} lists the released volumes.`;
+    throw new ProviderError("input", `the cluster has no released volume ${name}`, remedy);
+  }
+  if (second === undefined) return first;
+  const all = volumes
+    .map(toReleasedVolume)
+    .map((one) => `${one.name} (${one.size}, made ${one.created})`);
+  throw new ProviderError(
+    "input",
+    `several volumes had the claim ${name}: ${all.join(", ")}`,
+    "Repeat the command with the name of one volume.",
+  );
+}
+
+/** Throws if the volume is tied to nodes, and the cluster has none of them. */
+export async function refuseVolumeWithoutNode(
+  objects: ObjectApi,
+  { metadata: { name }, spec: { nodeAffinity } }: PersistentVolume,
+  remedy: string,
+): Promise<void> {
+  if (nodeAffinity === undefined) return;
+  const nodes = await objects.list("/api/v1/nodes");
+  if (nodes.some(({ metadata }) => allowsNode(nodeAffinity, metadata.labels))) return;
+  const what = `the volume ${name} is on the disk of a worker that has left the cluster`;
+  throw new ProviderError("input", what, remedy);
+}
+
+/** Runs the work of a command with the API. `name` is the object of its errors. */
+export async function withClusterApi<T>(
+  context: Context,
+  name: string,
+  work: (api: KubeRequestSender) => Promise<T>,
+): Promise<T> {
+  if (isApiStopped(context)) throw apiStoppedError(context, name);
+  const cluster = context.pool.cluster();
+  return withKubeErrors(name, cluster.config.name, () => work(cluster));
+}

@@ -1,0 +1,131 @@
+/** The site file of a stack, and the flake of it. */
+import { dirname, join, resolve } from "node:path";
+import type { ProviderConfig } from "../../base/configSchema";
+import { NoSiteFile, nearestProject } from "../../base/project";
+import { siteFilesByStack } from "../../base/stackFiles";
+import { providerHostsJson } from "../../components/providerInputs";
+import { parseCopyStackName } from "../../contract/copies";
+import { evaluateSite } from "../../evaluation/evaluate";
+import type { FlakeOutput } from "../../evaluation/evaluate";
+import { runDirectly } from "../../evaluation/nix";
+import { parseProviderConfig } from "../../provider/protocol/configuration";
+import { hasCopiesKey } from "../../site/load";
+import type { LoadedSite } from "../../site/load";
+import type { SiteModel } from "../../site/model";
+import { SiteError, formatSiteIssue } from "../../site/parse/issues";
+import { loadStackSite, findStackSiteFile } from "../../site/stack";
+import type { StackSite } from "../../site/stack";
+import { configEntry, readConfigValue } from "../pulumi/runner";
+import { CliError, EXIT } from "../terminal/errors";
+import { requirePulumiProject, bareStackName } from "../terminal/target";
+import type { StackPlace, StackFlags } from "../terminal/target";
+import type { Terminal } from "../terminal/terminal";
+
+/** The file of `--site`. It belongs to a stack only if the command line names one. */
+export function siteFromArg({ directory, stack }: StackPlace, given: string): StackSite {
+  const file = resolve(given);
+  if (!stack) return { file, project: nearestProject(dirname(file)) ?? directory };
+  return findStackSiteFile(directory, bareStackName(stack), file);
+}
+
+/**
+ * Finds the file as the program does: the stack's configuration `site`, else its file in stacks/.
+ * With `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
+ */
+export async function siteFile(
+  directory: string,
+  stack: string,
+  given?: string,
+  withoutState?: (error: unknown) => void,
+): Promise<StackSite> {
+  if (given !== undefined) return siteFromArg({ directory, stack }, given);
+  requirePulumiProject(directory);
+  const name = bareStackName(stack);
+  const remedy = "To check a file without its stack: --site FILE";
+  const entry = await configEntry({ directory, stack }, "site", remedy).catch((error: unknown) => {
+    // A site with copies needs no stack of its own, and a free copy has none.
+    const files = siteFilesByStack(directory);
+    const file = files.get(name) ?? files.get(parseCopyStackName(name)?.of ?? name);
+    if (file !== undefined && hasCopiesKey(file) !== false) return { value: file };
+    if (withoutState === undefined) throw error;
+    withoutState(error);
+    return { value: file };
+  });
+  try {
+    return findStackSiteFile(directory, name, entry?.value);
+  } catch (error) {
+    if (!(error instanceof NoSiteFile)) throw error;
+    throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
+  }
+}
+
+/** Loads the site file, and prints its warnings. Throws all its faults as one error. */
+export const readSiteModel = (terminal: Terminal, site: StackSite): SiteModel =>
+  readWholeSite(terminal, site).model;
+
+export async function readSiteQuietly(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+): Promise<SiteModel> {
+  const silent = { ...terminal, note: () => undefined };
+  return readSiteModel(silent, await siteFile(directory, stack));
+}
+
+/** The models that the stack stands for: all copies for dev, and otherwise one. */
+export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
+  model.copy === undefined && copies.length > 0 ? copies : [model];
+
+/**
+ * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and
+ * also prints what only a host can confirm.
+ */
+export function readWholeSite(
+  terminal: Terminal,
+  site: StackSite,
+  { isStrict = false } = {},
+): LoadedSite {
+  try {
+    const loaded = loadStackSite(site, isStrict);
+    const { warnings, examples, lockOuts } = loaded;
+    const all = [...warnings, ...examples, ...(isStrict ? lockOuts : [])];
+    for (const warning of all) terminal.note(`warning: ${formatSiteIssue(warning)}`);
+    return loaded;
+  } catch (error) {
+    throw error instanceof SiteError ? siteFindingsError(error) : error;
+  }
+}
+
+export const siteFindingsError = (cause: SiteError): CliError =>
+  Object.assign(new CliError(cause.message, EXIT.findings), { cause });
+
+/** Evaluates the site in its own directory, so that a faulty one replaces no stack's site.json. */
+export function evaluateFlake(
+  terminal: Terminal,
+  directory: string,
+  model: SiteModel,
+): Promise<FlakeOutput> {
+  const place = join(directory, ".site", ".validate");
+  const note = (text: string): void => terminal.note(text);
+  const warn = (text: string): void => note(`warning: ${text}`);
+  return terminal.during(`evaluating ${model.flake}`, () =>
+    evaluateSite(model, place, runDirectly, runDirectly, { progress: note, note, warn }),
+  );
+}
+
+/** The provider's configuration for the hosts of a site. `stack` may have a key for them. */
+export async function hostsConfig(
+  directory: string,
+  stack: string | undefined,
+  { hypervisors, credentials }: SiteModel,
+  cluster?: string,
+): Promise<ProviderConfig> {
+  const key = stack && (await readConfigValue({ directory, stack }, "sshPrivateKey"));
+  return parseProviderConfig({
+    hosts: providerHostsJson(hypervisors),
+    agent: credentials.agent,
+    identityFiles: [...credentials.identityFiles],
+    ...(cluster !== undefined && { cluster }),
+    // `config get` leaves out the end of the last line, which a key must have.
+    ...(key !== undefined && { privateKey: `${key}\n` }),
+  });
+}

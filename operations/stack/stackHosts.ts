@@ -1,0 +1,140 @@
+/** Erases data and drains hosts without the engine. */
+import { ProviderError } from "../../base/errors";
+import { urnPrefixForStack } from "../../base/urn";
+import type { StackName } from "../../base/urn";
+import { within } from "../../base/wait";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ownCommand } from "../../contract/commands";
+import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
+import { RESOURCES_BY_TOKEN } from "../../provider/resources";
+import {
+  eraseCopy,
+  notACopyError,
+  objectsOn,
+} from "../../provider/resources/hypervisor/stackObjects";
+import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
+import { pendingMemberMoves } from "../../provider/resources/member/view";
+import { listOutdatedImages, purgeOutdatedImage } from "../../provider/resources/move/outdated";
+import { drainHost, undrainHost } from "../../provider/rollout/hostDrain";
+import {
+  describeApiWithoutHost,
+  membersOnHost,
+  rebootQuorumRefusals,
+} from "../../provider/rollout/hostReboot";
+import { blockerAndRemedy } from "../../provider/rollout/planText";
+import { eraseHostData, findStackData, findVmDataOnHost } from "./erasure";
+import type { DestroyRequest, HostData } from "./erasure";
+import { orphanConfirmation, orphanAsVm, orphanAsVolume } from "./orphans";
+import type { Orphan } from "./orphans";
+import { StackObserver } from "./stackObserver";
+
+const PURGE_SECONDS = 3600;
+/** Added to the limits of the drains: time for the cluster to become healthy, and for requests. */
+const MARGIN_SECONDS = 120;
+
+/** The hosts of a stack. Close it afterwards. */
+export class StackHosts extends StackObserver {
+  /** The data of the stack on each host, and its fate in a destroy. Skips hosts with `forget`. */
+  findStackData(request: DestroyRequest): Promise<HostData[]> {
+    const context = this.context(this.state.prefix);
+    const find = (host: string) => findStackData(context, host, this.hypervisorOf(host), request);
+    return Promise.all(this.unforgotten().map(find));
+  }
+
+  /** The data of a VM on each host that has some, or only on `host`. */
+  async findVmData(vm: string, spared: readonly string[], host?: string): Promise<HostData[]> {
+    const context = this.context(this.state.prefix);
+    const hosts = this.unforgotten().filter((one) => one === (host ?? one));
+    const found = await Promise.all(hosts.map((one) => findVmDataOnHost(context, one, vm, spared)));
+    return found.filter((one) => one !== undefined);
+  }
+
+  /** Erases what one of these two has found. Returns what the host has kept, and why. */
+  erase(data: HostData): Promise<string[]> {
+    return eraseHostData(within(this.context(this.state.prefix), PURGE_SECONDS), data);
+  }
+
+  /** Removes the object and its data, if they are still as in `facts`. */
+  async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
+    const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
+    const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
+    if (resource === undefined) throw new Error(`no resource ${type}`);
+    const context = {
+      ...within(this.context(orphan.urn), PURGE_SECONDS),
+      workSeconds: PURGE_SECONDS,
+      confirmation: orphanConfirmation(orphan, facts),
+    };
+    const outdated = listOutdatedImages(facts).find(({ name }) => name === orphan.name);
+    if (outdated !== undefined) return purgeOutdatedImage(context, orphan.host, facts, outdated);
+    const inputs = orphan.kind === "VM" ? orphanAsVm(orphan, facts) : orphanAsVolume(orphan, facts);
+    await resource.remove(context, inputs, {});
+  }
+
+  /**
+   * What the hosts have of any stack, by their own records. Empty if they have nothing. Throws if a
+   * host cannot be read or is in maintenance. Skips hosts with `forget`.
+   */
+  async objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
+    const context = this.context(urnPrefixForStack(stack));
+    const open = this.unforgotten(hosts);
+    for (const host of open) refuseIfClosed(context, { host }, "read");
+    const found = await Promise.all(open.map((host) => objectsOn(context, host)));
+    return found.filter((one) => one !== undefined);
+  }
+
+  /**
+   * Stops and erases what `objectsOf` finds, and returns it. Throws before any change unless all of
+   * it was created as a copy. The caller must hold the stack, so that no `up` of it runs.
+   */
+  async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
+    const found = await this.objectsOf(stack, hosts);
+    const urn = urnPrefixForStack(stack);
+    const lasting = found.find(({ isCopy }) => !isCopy);
+    if (lasting !== undefined) throw notACopyError(urn, lasting);
+    const context = within(this.context(urn), PURGE_SECONDS);
+    await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
+    return found;
+  }
+
+  async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
+    const context = within(this.context(urnPrefixForStack(stack)), PURGE_SECONDS);
+    for (const { host } of listed) await this.pool.get(host).readAgain(context);
+    await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
+  }
+
+  /** Throws while a member is on another host than the state says. */
+  async refusePendingMoves(): Promise<void> {
+    const context = this.context(this.state.prefix);
+    const [name] = (await pendingMemberMoves(context)).keys();
+    if (name === undefined) return;
+    // The `up` that moves it may still run.
+    await this.pool.clusterLock.requireFree(context, "drain or undrain");
+    const remedy = `Finish the move, or undo its edit. For both, run: ${ownCommand("up")}`;
+    throw new ProviderError("checks", `the move of ${name} has not ended`, remedy);
+  }
+
+  /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */
+  drainOf(host: string, onStatus: (text: string) => void) {
+    const { pool } = this;
+    const config = this.state.config.cluster;
+    const members = config === undefined ? [] : membersOnHost(config, host);
+    if (config === undefined || members.length === 0) return undefined;
+    const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
+    const call = within(this.context(this.state.prefix, onStatus), seconds);
+    const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
+    const underLock = (command: string, work: typeof drainHost): Promise<string[]> =>
+      pool.clusterLock.hold(call, (own) => work({ ...wanted, call: own }), `${command} ${host}`);
+    return {
+      /** Why the cluster cannot work without this host. */
+      refusals: () =>
+        rebootQuorumRefusals(wanted.cluster.config, host).map((one) => blockerAndRemedy(one).what),
+      describeQuorum: () => describeApiWithoutHost(wanted.cluster.config, host),
+      drain: () => underLock("drain", drainHost),
+      undrain: () => underLock("undrain", undrainHost),
+    };
+  }
+
+  private unforgotten(hosts = this.hostNames()): string[] {
+    return hosts.filter((host) => this.pool.closed(host) !== "forgotten");
+  }
+}

@@ -1,0 +1,357 @@
+/** Reads the hosts and the cluster of a stack without the engine. Changes nothing. */
+import type { ClosedHostReason } from "../../base/configSchema";
+import { InitFailed, ProviderError, errorText } from "../../base/errors";
+import { silentLog } from "../../base/log";
+import { within } from "../../base/wait";
+import type { WireMap } from "../../base/wire";
+import { readFlux } from "../../clients/flux/view";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { locateVm } from "../../clients/host/vmPlace";
+import {
+  hasBgp,
+  hasMetalLb,
+  listPolicies,
+  listCiliumIpPools,
+} from "../../clients/kube/servicePools";
+import type { L2AnnouncementPolicy, LoadBalancerIpPool } from "../../clients/kube/servicePools";
+import { listLoadBalancers } from "../../clients/kube/services";
+import type { LoadBalancerService } from "../../clients/kube/services";
+import type { FaultAndRemedy } from "../../contract/faults";
+import type { FailureNotice } from "../../contract/notices";
+import { inputs as hypervisorInputs } from "../../contract/resources/hypervisor";
+import { HostPool } from "../../provider/lifecycle/pool";
+import type { Context } from "../../provider/lifecycle/resource";
+import { isApiStopped } from "../../provider/lifecycle/stoppedApi";
+import { RESOURCES_BY_TOKEN } from "../../provider/resources";
+import { freeHostCapacity } from "../../provider/resources/hypervisor/demand";
+import type { FreeHostCapacity } from "../../provider/resources/hypervisor/demand";
+import { hasRecoveryRecord } from "../../provider/resources/hypervisor/recoveryRecord";
+import { lookAtForgottenHost } from "../../provider/resources/hypervisor/returned";
+import { otherMachineError } from "../../provider/resources/shared/fields";
+import { hostHasStackRecords, lostRecordsError } from "../../provider/resources/shared/lostRecords";
+import { MOVING_STATUS } from "../../provider/resources/vm/state";
+import { appsNotRead, readAppsStatus, withStrayDirectories } from "../../provider/survey/apps";
+import type { AppsStatus } from "../../provider/survey/apps";
+import { listImageFileSystems } from "../../provider/survey/data";
+import type { ImageFileSystem } from "../../provider/survey/data";
+import { withoutMovedVms } from "./movedOrphans";
+import { hostOrphans } from "./orphans";
+import type { Orphan, Stack, StackResource } from "./orphans";
+import { observeRetention } from "./releasedVolumes";
+import type { RetentionStatus } from "./releasedVolumes";
+
+const READ_SECONDS = 120;
+
+/** The states of a member that has joined and works. They show that the API answers. */
+export const JOINED_STATES = ["ready", "cordoned", "draining", "drained"];
+
+/** What was found of one resource. */
+export interface ResourceStatus {
+  resource: StackResource;
+  /** Undefined: it could not be read, or it is gone. */
+  observed: WireMap | undefined;
+  condition: "ok" | "drifted" | "gone" | "unread" | ClosedHostReason;
+  paths: string[];
+  /** Why it could not be read. */
+  reason: string;
+  remedy?: string | undefined;
+  /** What the provider has warned of, also if the read then failed. */
+  warnings: readonly string[];
+  /** Those of the warnings that threaten data or the cluster. */
+  faults?: readonly string[];
+  /** Of a VM whose move has not ended: the host that has its data. */
+  movingOn?: string | undefined;
+}
+
+export interface HostStatus {
+  host: string;
+  /** Why it is not contacted. Absent: it is. */
+  closed?: ClosedHostReason;
+  /** Empty if it answers. */
+  reason: string;
+  remedy: string;
+  orphans: Orphan[];
+  /** Absent if the host was not read, or is not in the state. */
+  room?: FreeHostCapacity | undefined;
+  disks?: ImageFileSystem[];
+  /** Present if it answers, but is another machine, or has lost the records of the stack. */
+  loss?: FaultAndRemedy | undefined;
+  /** It has the record of a recovery that runs, or was interrupted. */
+  isInRecovery?: boolean;
+}
+
+export interface StackObservations {
+  hosts: HostStatus[];
+  resources: ResourceStatus[];
+}
+
+/** The Services of the type LoadBalancer. The other fields are read only if one has no node. */
+export interface ServiceObservations {
+  services: LoadBalancerService[];
+  pools: LoadBalancerIpPool[];
+  policies: L2AnnouncementPolicy[];
+  hasBgp: boolean;
+  hasMetalLb: boolean;
+  /** Why they could not be read. Empty if they were. */
+  unread: string;
+}
+
+export const NO_SERVICE_DATA: ServiceObservations = {
+  services: [],
+  pools: [],
+  policies: [],
+  hasBgp: false,
+  hasMetalLb: false,
+  unread: "",
+};
+
+/** Holds the connections to the hosts. Close it afterwards. */
+export class StackObserver {
+  readonly pool: HostPool;
+  private readonly failures = new Map<string, FailureNotice>();
+  private readonly warnings = new Map<string, string[]>();
+  private readonly faults = new Set<string>();
+  private readonly images = new Map<string, string>();
+
+  constructor(
+    protected readonly state: Stack,
+    readonly signal: AbortSignal,
+  ) {
+    this.pool = new HostPool(state.config);
+  }
+
+  close(): void {
+    this.pool.close();
+  }
+
+  /** `onStatus` receives each status line that differs from the previous one. */
+  context(urn: string, onStatus: (text: string) => void = () => undefined): Context {
+    let last = "";
+    return {
+      urn,
+      deadline: Date.now() + READ_SECONDS * 1000,
+      workSeconds: READ_SECONDS,
+      signal: this.signal,
+      status: (text) => {
+        if (text !== last) onStatus(text);
+        last = text;
+      },
+      pool: this.pool,
+      log: {
+        ...silentLog,
+        warning: (of, text) => this.warnings.set(of, [...(this.warnings.get(of) ?? []), text]),
+        notice: (notice) => {
+          if (notice.kind === "failure") this.failures.set(notice.urn, notice);
+          if (notice.kind === "fault") this.faults.add(notice.text);
+          if (notice.kind === "image") this.images.set(notice.urn, notice.identity);
+        },
+      },
+    };
+  }
+
+  /** Reads the hosts as a refresh does: one connection and one probe for each. */
+  async observe(project = process.cwd()): Promise<StackObservations> {
+    this.pool.readsAllMembers = true;
+    const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
+    return { hosts, resources: await this.observeResources(this.state.resources, project) };
+  }
+
+  observeResources(all: readonly StackResource[], project: string): Promise<ResourceStatus[]> {
+    return Promise.all(
+      all.map(async (one) => {
+        const status = await this.observeResource(one, project);
+        const warnings = this.warnings.get(one.urn) ?? [];
+        return { ...status, warnings, faults: warnings.filter((text) => this.faults.has(text)) };
+      }),
+    );
+  }
+
+  /** Reads the Services, unless the members already show that the API does not answer. */
+  async observeServices({ resources }: StackObservations): Promise<ServiceObservations> {
+    const ready = answeringMember(resources);
+    if (ready === undefined || isApiStopped(this)) return NO_SERVICE_DATA;
+    try {
+      const limits = within(this.context(ready.resource.urn), ANSWER_SECONDS);
+      const objects = this.pool.cluster().objects(limits);
+      const services = await listLoadBalancers(objects);
+      if (services.every(({ node }) => node !== undefined)) return { ...NO_SERVICE_DATA, services };
+      return {
+        services,
+        pools: await listCiliumIpPools(objects),
+        policies: await listPolicies(objects),
+        hasBgp: await hasBgp(objects),
+        hasMetalLb: await hasMetalLb(objects),
+        unread: "",
+      };
+    } catch (error) {
+      return { ...NO_SERVICE_DATA, unread: errorText(error) };
+    }
+  }
+
+  /** Like `observeServices`. Undefined if there is nothing to show. */
+  async observeVolumes({ resources }: StackObservations): Promise<RetentionStatus | undefined> {
+    const ready = answeringMember(resources);
+    return ready && observeRetention(this.context(ready.resource.urn));
+  }
+
+  /** Reads the workloads and the claims. Undefined for a site without a cluster. */
+  async observeApps({ hosts, resources }: StackObservations): Promise<AppsStatus | undefined> {
+    if (!resources.some(({ resource }) => resource.type.endsWith(":K0sCluster"))) {
+      // After a destroy or the loss of the state, the images still have the cluster and its claims.
+      const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
+      if (!hasImages || this.state.config.cluster === undefined) return undefined;
+      return appsNotRead("the cluster is not in the state");
+    }
+    if (isApiStopped(this)) return appsNotRead("the cluster is stopped");
+    const ready = answeringMember(resources);
+    if (ready === undefined) return appsNotRead("no member of the cluster is ready");
+    const context = this.context(ready.resource.urn);
+    return withStrayDirectories(context, await readAppsStatus(context));
+  }
+
+  /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
+  async observeRevisions({ resources }: StackObservations): Promise<string[] | undefined> {
+    const flux = resources.find(({ resource }) => /:Flux(HandOver|Watch)$/.test(resource.type));
+    if (flux === undefined) return undefined;
+    if (answeringMember(resources) === undefined || isApiStopped(this)) return [];
+    const limits = within(this.context(flux.resource.urn), ANSWER_SECONDS);
+    try {
+      const view = await readFlux(this.pool.cluster().objects(limits), ["Kustomization"]);
+      const applied = [...view.values()].map(({ status }) => status.lastAppliedRevision);
+      return [...new Set(applied)].filter((revision) => revision !== "");
+    } catch {
+      // The resource has read the same objects, and reports why that fails.
+      return [];
+    }
+  }
+
+  /** The identity of the image that goes with this volume. Undefined if it was not read. */
+  async identifyImage(volume: StackResource): Promise<string | undefined> {
+    await this.observeResource(volume, process.cwd());
+    return this.images.get(volume.urn);
+  }
+
+  /** The site's hypervisors, and retired hypervisors that still have resources in the state. */
+  protected hostNames(): string[] {
+    const used = this.state.resources.flatMap(({ inputs: { host } }) =>
+      typeof host === "string" ? [this.pool.nameOf(host)] : [],
+    );
+    return [...new Set([...this.pool.names(), ...used])].sort();
+  }
+
+  protected hypervisorOf(name: string): StackResource | undefined {
+    return this.state.resources.find(
+      ({ type, inputs: { host } }) =>
+        type === "microvm:index:Hypervisor" &&
+        typeof host === "string" &&
+        this.pool.nameOf(host) === name,
+    );
+  }
+
+  facts(host: string): Promise<HostFacts> {
+    return this.pool.get(host).read(this.context(host));
+  }
+
+  private async observeHost(host: string): Promise<HostStatus> {
+    const closed = this.pool.closed(host);
+    if (closed !== undefined) {
+      return { host, closed, reason: `${closed}: not contacted`, remedy: "", orphans: [] };
+    }
+    try {
+      const facts = await this.facts(host);
+      const wanted = hypervisorInputs.safeParse(this.hypervisorOf(host)?.inputs).data;
+      const room = wanted && freeHostCapacity(facts, wanted, this.state.prefix);
+      const unknown = hostOrphans(host, facts, this.state);
+      const { prefix, resources } = this.state;
+      const orphans = await withoutMovedVms(this.context(prefix), unknown, resources);
+      const disks = listImageFileSystems(host, facts);
+      const error = this.findLoss(host, facts);
+      const loss = error && { what: error.what, remedy: error.remedy ?? "" };
+      const isInRecovery = hasRecoveryRecord(facts, prefix);
+      return { host, reason: "", remedy: "", orphans, room, disks, loss, isInRecovery };
+    } catch (error) {
+      const isOurs = error instanceof ProviderError;
+      const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];
+      return { host, reason, remedy, orphans: [] };
+    }
+  }
+
+  private findLoss(host: string, facts: HostFacts): ProviderError | undefined {
+    const machineId = this.hypervisorOf(host)?.outputs["machineId"];
+    if (typeof machineId === "string" && machineId !== facts.machineId) {
+      return otherMachineError(facts, host, machineId);
+    }
+    const hadVms = this.vmsOn((one) => one === host).length > 0;
+    const isEmptied = hadVms && !hostHasStackRecords(facts, this.state.prefix);
+    return isEmptied ? lostRecordsError(host) : undefined;
+  }
+
+  private vmsOn(matches: (host: string) => boolean): string[] {
+    return this.state.resources
+      .filter(({ type }) => type === "microvm:index:MicroVm")
+      .flatMap(({ inputs: { host, name } }) =>
+        typeof host === "string" && typeof name === "string" && matches(this.pool.nameOf(host))
+          ? name
+          : [],
+      );
+  }
+
+  /** The hosts with `forget: true` that are back, and endanger what has replaced their VMs. */
+  async observeReturnedHosts(): Promise<(FaultAndRemedy & { host: string })[]> {
+    const forgotten = this.pool.names().filter((host) => this.pool.closed(host) === "forgotten");
+    const found = forgotten.map(async (host) => {
+      const elsewhere = this.vmsOn((one) => one !== host);
+      const fault = await lookAtForgottenHost(this.context(this.state.prefix), host, elsewhere);
+      return fault === undefined ? [] : [{ host, ...fault }];
+    });
+    return (await Promise.all(found)).flat();
+  }
+
+  /** Reads one resource, as a refresh does. */
+  async observeResource(
+    resource: StackResource,
+    project: string,
+  ): Promise<Omit<ResourceStatus, "warnings">> {
+    const { urn, type, id, inputs, outputs } = resource;
+    const bound = RESOURCES_BY_TOKEN.get(type);
+    const status = { resource, observed: undefined, paths: [], reason: "" };
+    const { host } = inputs;
+    const closed = typeof host === "string" ? this.pool.closed(host) : undefined;
+    if (closed !== undefined) return { ...status, observed: outputs, condition: closed };
+    if (bound === undefined)
+      return { ...status, condition: "unread", reason: `unknown type ${type}` };
+    try {
+      const found = await bound.read({ ...this.context(urn), project }, id, inputs, outputs);
+      if (found === undefined) return { ...status, condition: "gone" };
+      const observed = found.properties;
+      const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();
+      const condition = paths.length === 0 ? "ok" : "drifted";
+      const movingOn = await this.locateMovingVm(resource, observed);
+      return { ...status, observed, paths, condition, movingOn };
+    } catch (error) {
+      const reason = error instanceof InitFailed ? error.reasons.join("\n") : errorText(error);
+      const { what = reason, remedy } = this.failures.get(urn) ?? {};
+      return { ...status, condition: "unread", reason: what, remedy };
+    }
+  }
+
+  /** The output `movedFrom` cannot tell the place: it repeats the input, also after the move. */
+  private async locateMovingVm(
+    { urn, type }: StackResource,
+    { status, name, host, movedFrom }: WireMap,
+  ): Promise<string | undefined> {
+    if (type !== "microvm:index:MicroVm" || status !== MOVING_STATUS) return undefined;
+    if (typeof name !== "string" || typeof host !== "string") return undefined;
+    const others = typeof movedFrom === "string" ? [movedFrom] : [];
+    return (await locateVm(this.pool, this.context(urn), name, host, others)).host;
+  }
+}
+
+const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus | undefined =>
+  resources.find(
+    ({ resource, observed, condition }) =>
+      resource.type === "microvm:index:K0sNode" &&
+      (condition === "ok" || condition === "drifted") &&
+      JOINED_STATES.some((status) => status === observed?.["status"]),
+  );

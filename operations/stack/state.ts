@@ -1,0 +1,179 @@
+/** The state of a stack: what the provider manages, and how it reaches the hosts. */
+import { z } from "zod";
+import type { ProviderConfig } from "../../base/configSchema";
+import { urnPrefixForStack, urnStackPrefix } from "../../base/urn";
+import { WIRE_SIG_KEY, SecretValue, toPropertyMap, toWireValue } from "../../base/wire";
+import type { WireValue, WireMap } from "../../base/wire";
+import { clusterJson } from "../../components/providerInputs";
+import { parseProviderConfig } from "../../provider/protocol/configuration";
+import { readProjectName, pulumiStdout, stackOption } from "../pulumi/runner";
+import { runInterruptibly } from "../terminal/interrupt";
+import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
+import type { Terminal } from "../terminal/terminal";
+import type { DeclaredResource } from "./hostLoss/layout";
+import type { Stack } from "./orphans";
+import { hostsConfig, readSiteModel, siteFile } from "./site";
+import { StackHosts } from "./stackHosts";
+
+const PROVIDER = "pulumi:providers:microvm";
+
+const properties = z.record(z.string(), z.unknown()).default({});
+const schema = z.object({
+  deployment: z.object({
+    resources: z
+      .array(
+        z.object({
+          urn: z.string(),
+          type: z.string(),
+          id: z.string().default(""),
+          /** Replaced, and not removed yet. */
+          delete: z.boolean().default(false),
+          protect: z.boolean().default(false),
+          retainOnDelete: z.boolean().default(false),
+          customTimeouts: z.object({ update: z.number().optional() }).nullish(),
+          created: z.string().optional(),
+          inputs: properties,
+          outputs: properties,
+        }),
+      )
+      .nullish(),
+    pending_operations: z.array(z.object({ type: z.string().optional() })).nullish(),
+  }),
+});
+
+export interface StackState extends Stack {
+  /** The resources of all packages. Absent if the state has no site. */
+  declared?: (DeclaredResource & {
+    type: string;
+    protect: boolean;
+    retainOnDelete: boolean;
+    /** RFC 3339. */
+    created?: string | undefined;
+    outputs?: Record<string, unknown>;
+  })[];
+  /** The engine has begun an update or a deletion, and has not recorded its end. */
+  isBeingUpdated?: boolean;
+}
+
+export type { StackFlags };
+
+/** What the site gives if the state is empty. */
+export type EmptyStateFallback = "hosts" | "hosts and cluster";
+
+/** Reads the stack's state. If that is empty, the result has only the hosts of the site file. */
+export async function readStackState(
+  terminal: Terminal,
+  directory: string,
+  stack: string,
+  fromSite: EmptyStateFallback = "hosts",
+): Promise<StackState> {
+  const recorded = await readRecordedState(terminal, directory, stack);
+  return recorded ?? stateOfSite(terminal, directory, stack, fromSite);
+}
+
+/** Exports the stack's state, with its secrets. Undefined if it has no provider. */
+export async function readRecordedState(
+  terminal: Terminal,
+  directory: string,
+  stack: string,
+): Promise<StackState | undefined> {
+  const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
+  const text = await terminal.during("reading the state", () => pulumiStdout(directory, args));
+  return parseStackExport(text);
+}
+
+/**
+ * For a state without resources. After `pulumi destroy`, the hosts of the site may still have
+ * retained volumes and backups.
+ */
+async function stateOfSite(
+  terminal: Terminal,
+  directory: string,
+  stack: string,
+  fromSite: EmptyStateFallback,
+): Promise<StackState> {
+  const model = readSiteModel(terminal, await siteFile(directory, stack));
+  const hasCluster = fromSite === "hosts and cluster" && model.cluster !== undefined;
+  return {
+    config: await hostsConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
+    resources: [],
+    prefix: urnPrefixForStack({
+      stack: bareStackName(stack),
+      project: readProjectName(directory),
+    }),
+  };
+}
+
+/** Parses the output of `pulumi stack export`. Undefined if the state has no provider. */
+export function parseStackExport(text: string): StackState | undefined {
+  const { deployment } = schema.parse(JSON.parse(text));
+  const resources = deployment.resources ?? [];
+  const providers = resources.filter(({ type }) => type === PROVIDER);
+  const [provider] = providers;
+  if (provider === undefined) return undefined;
+  return {
+    config: providers.map(({ inputs }) => parseProviderConfig(mapOf(inputs))).reduce(mergeConfigs),
+    resources: resources
+      .filter((one) => one.type.startsWith("microvm:") && !one.delete)
+      .map(({ urn, type, id, inputs, outputs, customTimeouts }) => {
+        const limit = customTimeouts?.update ? { updateSeconds: customTimeouts.update } : {};
+        return { urn, type, id, inputs: mapOf(inputs), outputs: mapOf(outputs), ...limit };
+      }),
+    declared: resources.filter((one) => !one.delete),
+    prefix: urnStackPrefix(provider.urn),
+    // An interrupted creation stays in this list, also after a later `up`.
+    isBeingUpdated: deployment.pending_operations?.some(({ type }) => type !== "creating") ?? false,
+  };
+}
+
+/**
+ * The configuration for the hosts of two Sites, because each Site has its own provider. Only one of
+ * them can have a cluster: the URNs of two clusters would be equal. A host that has moved from one
+ * Site to the other is `retired` in the old one. Otherwise, the first Site takes precedence.
+ */
+export function mergeConfigs(one: ProviderConfig, other: ProviderConfig): ProviderConfig {
+  const hosts = [other, one].flatMap((config) => Object.entries(config.hosts));
+  const retiredFirst = hosts.sort(([, a], [, b]) => Number(b.retired) - Number(a.retired));
+  return {
+    ...other,
+    ...one,
+    hosts: Object.fromEntries(retiredFirst),
+    agent: one.agent || other.agent,
+    identityFiles: [...new Set([...one.identityFiles, ...other.identityFiles])],
+  };
+}
+
+const mapOf = (data: Record<string, unknown>): WireMap =>
+  Object.fromEntries(Object.entries(data).map(([key, item]) => [key, valueOf(item)] as const));
+
+function valueOf(data: unknown): WireValue {
+  if (Array.isArray(data)) return data.map(valueOf);
+  if (typeof data !== "object" || data === null) return toWireValue(data);
+  const map = toPropertyMap(data);
+  const { plaintext } = map;
+  if (map[WIRE_SIG_KEY] === undefined || typeof plaintext !== "string") {
+    return mapOf(Object.fromEntries(Object.entries(data)));
+  }
+  return new SecretValue(toWireValue(JSON.parse(plaintext)));
+}
+
+/** Runs work that may change the hosts of the stack. Ctrl-C cancels it. */
+export async function withStackHosts<T>(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
+  fromSite?: EmptyStateFallback,
+): Promise<T> {
+  const state = await readStackState(terminal, directory, stack, fromSite);
+  return runInterruptibly(async (signal) => {
+    const stackHosts = new StackHosts(state, signal);
+    stackHosts.pool.isChanging = true;
+    try {
+      return await work(stackHosts, state);
+    } finally {
+      await stackHosts.pool.clusterLock.release();
+      stackHosts.close();
+    }
+  });
+}

@@ -1,0 +1,132 @@
+/** The claims of a status in words. Pure. */
+import type { ClaimStatus } from "../../clients/apps/claims";
+import { isSeenToBeGone } from "../../clients/apps/localData";
+import type { DailyCheck } from "../../clients/k8up/dailyCheck";
+import type { ClaimBackup } from "../../clients/k8up/health";
+import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
+import { list, plural, shortList } from "../../contract/plural";
+import type { AppsStatus } from "../../provider/survey/apps";
+import {
+  adviseRestoreFirst,
+  claimRowNames,
+  claimRowNamespace,
+  claimsSubcommand,
+  isRefilledByUp,
+  joinClaimRows,
+  mayAwaitRestore,
+} from "./findings/claimRows";
+import type { ClaimRow } from "./findings/claimRows";
+
+const MAX_NAMES = 12;
+
+export const CLAIM_COLUMNS = ["CLAIM", "SIZE", "DATA", "SECOND HOST"];
+
+const COPY = { yes: "has a copy", no: "no copy", degraded: "degraded", unknown: "unknown" };
+
+export function claimTableRow({ claim, size, storage, place, ...data }: ClaimStatus): string[] {
+  const places = {
+    local: `${place} on ${list(data.lostWith)}`,
+    stranded: "a former worker",
+    ceph: `pool ${place}`,
+    other: place || "unknown",
+  };
+  const absence = isSeenToBeGone(data) ? "gone" : "out of reach";
+  const where = data.foundOn ? `${data.foundOn}, cut off` : places[storage];
+  return [claim, size, data.data === "gone" ? absence : where, COPY[data.copy]];
+}
+
+const namesOf = (claims: readonly { claim: string }[]): string =>
+  shortList(MAX_NAMES, claimRowNames(claims));
+
+/** One line for each hypervisor whose loss takes the data of claims along. */
+export function describeLostClaims(all: readonly ClaimStatus[]): string {
+  const claims = all.filter(({ data }) => data !== "gone");
+  const hosts = [...new Set(claims.flatMap(({ lostWith }) => lostWith))].sort();
+  const lines = hosts.map((host) => {
+    const lost = claims.filter(({ lostWith }) => lostWith.includes(host));
+    return `${host} has the only copy of ${plural(lost.length, "claim")}: ${namesOf(lost)}`;
+  });
+  return lines.join("\n");
+}
+
+/** The cell of the table: `3h ago`. */
+export function backupAgeCell(
+  { state, newest, isRestored }: ClaimBackup = { state: "unscheduled" },
+  now = Date.now(),
+): string {
+  if (newest !== undefined) return formatAge(newest, now);
+  if (state === "excluded") return "excluded";
+  // K8up lists the backup that has filled it only after its next one.
+  return isRestored ? "restored" : "none";
+}
+
+/** The last result and its age. Its faults are findings. */
+export function describeDailyCheck({ job, result }: DailyCheck = {}, now = Date.now()): string {
+  if (job === undefined) return "";
+  const title = "Daily check of the backups:";
+  if (result === undefined) return `${title} none has ended yet.`;
+  const outcome = result.faults.length === 0 ? "good" : "failed";
+  const call = result.isUrlCalled ? "It has called your URL." : "It has called no URL.";
+  return `${title} ${outcome}, ${formatAge(result.time, now)}. ${call}`;
+}
+
+function formatAge(time: string, now: number): string {
+  const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
+  if (minutes < 120) return `${minutes}m ago`;
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? `${hours}h ago` : `${Math.floor(hours / 24)}d ago`;
+}
+
+const listNamespaces = (rows: readonly ClaimRow[]): string[] => [
+  ...new Set(rows.map(claimRowNamespace)),
+];
+
+const addBackups = (namespaces: readonly string[]): string =>
+  claimsSubcommand(
+    "add-backups",
+    namespaces.map((name) => `-n ${name}`),
+  );
+
+/** The lines below the table: how the claims without a backup get one. They are no findings. */
+export function adviseOnMissingBackups(apps: AppsStatus): string[] {
+  if (apps.failedReads !== undefined) return [];
+  if (apps.backups === undefined) {
+    return [
+      "No backup of these claims is known. A backup of the cluster lacks their data.",
+      `To add backups: ${CLAIM_BACKUPS_PAGE}`,
+    ];
+  }
+  const rows = joinClaimRows(apps).filter((row) => row.data !== "gone" && !isRefilledByUp(row));
+  const lines: string[] = [];
+  const inFindings = new Set(apps.dailyCheck?.result?.faults.map(({ claim }) => claim));
+  const unscheduled = rows.filter(
+    ({ state, claim }) => state === "unscheduled" && !inFindings.has(claim),
+  );
+  if (unscheduled.length > 0) {
+    lines.push(
+      `Nothing backs up ${namesOf(unscheduled)}. To change that, run this and up:`,
+      `  ${addBackups(listNamespaces(unscheduled))}`,
+    );
+  }
+  if (apps.backups.outdated.length > 0) {
+    lines.push(
+      "These backups do not notice unreadable files, and a deleted claim can stop them.",
+      "To renew their schedule, run this and up:",
+      `  ${addBackups(apps.backups.outdated)}`,
+    );
+  }
+  const fresh = rows.filter(
+    (row) => row.state === "scheduled" && mayAwaitRestore(row) && !row.lastFailure && !row.obstacle,
+  );
+  if (fresh.length > 0) {
+    lines.push(
+      `This cluster knows of no backup of ${namesOf(fresh)} yet.`,
+      ...(apps.strayDirectories
+        ? ["If a claim is empty, its data may be in a directory below. Bring that back first."]
+        : adviseRestoreFirst(fresh)),
+      "Otherwise, to make one now:",
+      `  ${claimsSubcommand("backup", listNamespaces(fresh))}`,
+    );
+  }
+  return lines;
+}

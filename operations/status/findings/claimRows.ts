@@ -1,0 +1,48 @@
+/** Joins what is known of each claim's data and of its backups. Either can be unread. Pure. */
+import type { ClaimStatus } from "../../../clients/apps/claims";
+import type { ClaimBackup } from "../../../clients/k8up/health";
+import { ownCommand } from "../../../contract/commands";
+import { GITEA_CLAIM } from "../../../provider/resources/member/giteaVolume";
+import type { AppsStatus } from "../../../provider/survey/apps";
+
+export type ClaimRow = Partial<ClaimStatus> & ClaimBackup & { claim: string };
+
+export function joinClaimRows({ claims, backups }: AppsStatus): ClaimRow[] {
+  const located = new Map(claims.map((one) => [one.claim, one]));
+  const names = new Set([...located.keys(), ...Object.keys(backups?.claims ?? {})]);
+  return [...names].map((claim) => ({
+    claim,
+    state: "unscheduled",
+    ...located.get(claim),
+    ...backups?.claims[claim],
+  }));
+}
+
+export const claimRowNames = (rows: readonly { claim: string }[]): string[] =>
+  rows.map(({ claim }) => claim);
+
+export const claimRowNamespace = ({ claim }: ClaimRow): string => claim.replace(/\/.*/, "");
+
+export const hasBackupSchedule = ({ state }: ClaimRow): boolean =>
+  state === "scheduled" || state === "overdue";
+
+/** Gitea's claim needs no backup: `up` pushes the repository again. */
+export const isRefilledByUp = ({ claim, state }: ClaimRow): boolean =>
+  claim.endsWith(`/${GITEA_CLAIM}`) && state === "unscheduled";
+
+/** A new cluster lists no backups, so it cannot tell a new claim from a lost one. */
+export const mayAwaitRestore = (row: ClaimRow): boolean =>
+  hasBackupSchedule(row) &&
+  row.data !== "gone" &&
+  !row.newest &&
+  !row.unrestored &&
+  !row.isRestored;
+
+export const claimsSubcommand = (name: string, words: readonly string[]): string =>
+  ownCommand(["claims", name, ...words].join(" "));
+
+/** A restored cluster can also have such a claim, whose data has survived and is the newer one. */
+export const adviseRestoreFirst = (rows: readonly ClaimRow[]): string[] => [
+  "Only if a claim is empty because its data was lost, first bring that back:",
+  `  ${claimsSubcommand("restore", claimRowNames(rows))}`,
+];

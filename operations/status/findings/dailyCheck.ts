@@ -1,0 +1,189 @@
+/** What the daily check has found in the store, and whether it still runs. Pure. */
+import { BACKUP_GRACE_MS, nextScheduledRun } from "../../../clients/k8up/cron";
+import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dailyCheck";
+import { formatSnapshotTime, isBackupFromFuture } from "../../../clients/k8up/history";
+import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
+import { ownCommand } from "../../../contract/commands";
+import { explainSecondWriter, explainUnboundClaim } from "./claimBackups";
+import { findClusterBackupFaults } from "./clusterBackups";
+import { asFault, asNote } from "./finding";
+import type { StackFinding } from "./finding";
+import type { ObservedStack } from "./observedStack";
+
+const CHECK = "check of the backups";
+const AGAIN = `Then check again: ${ownCommand("claims check")}`;
+const LOG = "For its log: kubectl -n k8up logs -l app.kubernetes.io/name=backup-check";
+
+export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFinding[] {
+  const { apps } = stack;
+  if (apps?.dailyCheck === undefined) return [];
+  const { job, hasStore, result, upload, upkeep } = apps.dailyCheck;
+  const found: StackFinding[] = [];
+  if (upkeep !== undefined && isOverdue(upkeep, upkeep.lastSuccess, now)) {
+    const what = "The upkeep of the backups fails, so a deleted claim can block them.";
+    const remedy = "For the cause: kubectl -n k8up describe cronjobs,pods";
+    found.push(asFault("backup", "upkeep of the backups", what, remedy));
+  }
+  if (job === undefined && !hasStore) {
+    const remedy = `To add that: ${ownCommand("claims add-backups")}`;
+    return [...found, asNote("backup", CHECK, "No daily check reads the backups.", remedy)];
+  }
+  const faults = (result?.faults ?? []).filter((one) => !isSuperseded(one, stack, now));
+  if (upload?.fault) faults.push({ kind: "cluster", cause: upload.fault });
+  if (upload?.pruneFault) faults.push({ kind: "prune", cause: upload.pruneFault });
+  found.push(...faults.map(explainCheckFault));
+  if (job === undefined) {
+    const what = `The CronJob of the daily ${CHECK} is missing.`;
+    const remedy = `To bring it back, run this and up: ${ownCommand("claims add-backups")}`;
+    found.push(asFault("backup", CHECK, what, remedy));
+  } else if (isOverdue(job, result?.time, now)) {
+    const since = formatSnapshotTime(result?.time ?? job.created);
+    const remedy = `To run it and see the cause: ${ownCommand("claims check")}`;
+    found.push(asFault("backup", CHECK, `No ${CHECK} has ended since ${since}.`, remedy));
+  }
+  return found;
+}
+
+/** A check that has taken long may take as long again, so a whole period counts from its end. */
+function isOverdue(job: BackupCronJob, last: string | undefined, now: number): boolean {
+  const since = Date.parse(last ?? job.created);
+  const next = nextScheduledRun(job.schedule, since);
+  const second = next && nextScheduledRun(job.schedule, next);
+  if (!next || !second) return true;
+  return now > Math.max(next, since + second - next) + BACKUP_GRACE_MS;
+}
+
+/** Whether another finding has this cause, or it was mended since the check. */
+function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number): boolean {
+  const { dailyCheck, backups } = stack.apps ?? {};
+  const { result, upload } = dailyCheck ?? {};
+  const isLater = (time = ""): boolean =>
+    Date.parse(time) > Date.parse(result?.time ?? "") && !isBackupFromFuture(time, now);
+  if (fault.kind === "member") {
+    // The present state of a member decides. `up` lists none, because it has just seen to them.
+    const { members } = stack;
+    return (
+      members.length === 0 ||
+      members.some(({ name, hostName = name }) => hostName.toLowerCase() === fault.member)
+    );
+  }
+  if (fault.kind === "prune") return upload !== undefined;
+  if (fault.kind === "cluster") {
+    const isLateOnHosts = findClusterBackupFaults(stack, now).some(
+      (one) => one.severity === "fault",
+    );
+    return isLateOnHosts || Boolean(upload?.fault) || isLater(upload?.time);
+  }
+  if (backups?.unbound?.includes(fault.claim ?? "")) return true;
+  const claim = backups?.claims[fault.claim ?? ""];
+  if (claim === undefined) return false;
+  if (fault.kind === "writer") return claim.foreign !== undefined || isLater(claim.accepted);
+  if (claim.state === "excluded") return true;
+  if (fault.kind === "unscheduled") return claim.state !== "unscheduled";
+  if (fault.kind === "replaced" || fault.kind === "unbound") {
+    return claim.unrestored !== undefined || claim.isRestored === true;
+  }
+  return claim.state === "overdue" || claim.lastFailure !== undefined || isLater(claim.newest);
+}
+
+export function explainCheckFault(fault: BackupCheckFault): StackFinding {
+  const { kind, claim = "", member = "", cause } = fault;
+  const [namespace = ""] = claim.split("/");
+  switch (kind) {
+    case "store":
+      return asFault(
+        "backup",
+        "store of the backups",
+        `The daily check cannot open the store: ${cause}`,
+        "Check its server. Change its keys with sops, in credentials.sops.yaml, and run up.",
+        AGAIN,
+      );
+    case "cluster":
+      return asFault(
+        "backup",
+        "backup of the cluster",
+        `The cluster has no fresh backup in the store: ${cause}`,
+        `To make one, or see the cause: ${ownCommand("backup")}`,
+      );
+    case "claim":
+      return asFault(
+        "backup",
+        `backups of ${claim}`,
+        `${claim} has no fresh backup: ${cause}`,
+        `To make one, or see the cause: ${ownCommand(`claims backup ${namespace}`)}`,
+        `After an edit of the schedule or the namespaces: ${ownCommand("claims add-backups")}`,
+      );
+    case "replaced":
+      return asFault(
+        "data",
+        claim,
+        `${claim}: ${cause}`,
+        `To get its data back: ${ownCommand(`claims restore ${claim}`)}`,
+        `To keep what it has now: ${ownCommand(`claims accept ${claim}`)}`,
+        AGAIN,
+      );
+    case "unbound":
+      return explainUnboundClaim(claim);
+    case "writer":
+      if (claim !== "") return explainSecondWriter(claim, cause);
+      return asFault(
+        "backup",
+        "backup of the cluster",
+        `A second cluster sends its backups to the store of this one: ${cause}`,
+        "Switch it off. It may run on a host that a recovery has given up.",
+        AGAIN,
+      );
+    case "unscheduled":
+      return asFault(
+        "backup",
+        `backups of ${claim}`,
+        `Nothing backs up ${claim}: ${cause}`,
+        `To change that, run this and up: ${ownCommand(`claims add-backups -n ${namespace}`)}`,
+        'If it needs no backup, give it the annotation k8up.io/backup: "false".',
+      );
+    case "member":
+      return asFault(
+        "health",
+        member,
+        `The daily check misses the member ${member}: ${cause}`,
+        `Start it, or remove it from the cluster. For its host, see: ${ownCommand("status")}`,
+        AGAIN,
+      );
+    case "prune":
+      return asFault(
+        "backup",
+        "backup of the cluster",
+        `The cluster's backup is in the store, but the pruning of older ones has failed: ${cause}`,
+        "If the store is append-only, remove prune from schedule.yaml, and run this and up:",
+        ownCommand("claims add-backups"),
+        `To try again: ${ownCommand("backup")}`,
+      );
+    case "wiped":
+      return asFault(
+        "backup",
+        "store of the backups",
+        `A repository was wiped or replaced, so its earlier backups are gone: ${cause}`,
+        "Bring it back on the store's server. Or accept the loss:",
+        "kubectl -n k8up delete configmap backup-check-result",
+        AGAIN,
+      );
+    case "damaged":
+      return asFault(
+        "backup",
+        "store of the backups",
+        `A backup is damaged, or cannot be read back: ${cause}`,
+        `Repair it with restic: ${CLAIM_BACKUPS_PAGE}#repair-a-damaged-repository`,
+        AGAIN,
+      );
+    case "ping":
+      return asFault(
+        "backup",
+        CHECK,
+        `The backups are good, but the call of your URL has failed: ${cause}`,
+        `For another URL, export BACKUP_PING_URL, and run: ${ownCommand("claims add-backups")}`,
+        AGAIN,
+      );
+    case "broken":
+      return asFault("backup", CHECK, `The ${CHECK} has failed: ${cause}`, LOG, AGAIN);
+  }
+}

@@ -1,0 +1,71 @@
+/** Finds what the disks have of this stack, and the state or the cluster lacks. Pure. */
+import type { ClaimStatus } from "../../../clients/apps/claims";
+import { adviseOnDirectories, describeDirectory } from "../../../clients/apps/directories";
+import { ownCommand } from "../../../contract/commands";
+import { shortList } from "../../../contract/plural";
+import { claimRowNames } from "./claimRows";
+import { MAX_FINDING_NAMES, asWarning } from "./finding";
+import type { StackFinding } from "./finding";
+import type { ObservedStack } from "./observedStack";
+
+export function findLeftovers(stack: ObservedStack): StackFinding[] {
+  if (stack.orphans.length === 0) return [];
+  const what = [
+    "This belongs to this stack, but is not in the state:",
+    ...stack.orphans.map(({ host, kind, name, text }) => `${host}: ${kind} ${name}: ${text}`),
+  ];
+  return [asWarning("leftover", "leftovers", what.join("\n"), adviseOnOrphans(stack))];
+}
+
+export function findStrayData({ apps }: ObservedStack): StackFinding[] {
+  const directories = apps?.strayDirectories ?? [];
+  if (directories.length === 0) return [];
+  const what = [
+    "No volume refers to these directories. They may have the only copy of an app's data:",
+    ...directories.map(describeDirectory),
+  ];
+  const remedy = adviseOnDirectories(directories);
+  return [asWarning("data", "directories without a volume", what.join("\n"), ...remedy)];
+}
+
+type Orphan = ObservedStack["orphans"][number];
+
+const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
+
+/** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
+function adviseOnOrphans(stack: ObservedStack): string {
+  const { orphans, apps, vms, unfinished = [], withoutSiteFile } = stack;
+  if (apps?.unread !== undefined) {
+    return "Keep them for now: they may have the data of claims, which were not read.";
+  }
+  const atRisk = (apps?.claims ?? []).filter((claim) =>
+    orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
+  );
+  if (atRisk.length > 0) {
+    const names = shortList(MAX_FINDING_NAMES, claimRowNames(atRisk));
+    return `Keep them until you have checked the data of ${names}: it may be only there.`;
+  }
+  // The state may be older than the hosts.
+  if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
+  const purge = ownCommand("purge NAME...");
+  const lines = withoutSiteFile
+    ? [
+        `First take over those that your program still has: ${ownCommand("up")}`,
+        `Remove only those that are still listed after that: ${purge}`,
+      ]
+    : [`Remove them for good: ${purge}`];
+  if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
+    lines.push(`Erase all data of a removed VM, with its /etc: ${ownCommand("purge --erase VM")}`);
+  }
+  return lines.join("\n");
+}
+
+function mayHaveOnlyCopy(orphan: Orphan, claim: ClaimStatus, vms: ObservedStack["vms"]): boolean {
+  const { storage, place, copy, data, lostWith } = claim;
+  // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
+  if (storage !== "local") return copy !== "yes";
+  // A VM with another name may have been the same node.
+  if (place !== orphanVm(orphan)) return data === "gone";
+  const hasMoved = vms.some(({ name, hypervisor }) => name === place && hypervisor !== orphan.host);
+  return !hasMoved || data !== "present" || lostWith.includes(orphan.host);
+}

@@ -1,0 +1,93 @@
+/** The findings about resources: what is not as recorded, and what their reads report. Pure. */
+import { siteKeyForProperty } from "../../../contract/changes/siteWords";
+import { ownCommand } from "../../../contract/commands";
+import { asFault, asWarning } from "./finding";
+import type { StackFinding } from "./finding";
+import type { ClusterMemberStatus, ObservedStack, VmStatus } from "./observedStack";
+import { traceHostOutage } from "./outage";
+
+export const DRIFT_REMEDY = `To see the repair: ${ownCommand("up")}`;
+
+/** Names the drifted properties as the site file does. `resource` begins with the type. */
+export const driftedSiteKeys = (resource: string, paths: readonly string[]): string =>
+  paths.map((path) => siteKeyForProperty(resource.split(" ")[0] ?? "", path)).join(", ");
+
+const differs = ({ condition }: { condition: string }): boolean =>
+  condition === "drifted" || condition === "gone";
+
+export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
+  const outage = traceHostOutage(stack);
+  const down = stack.vms.filter((vm) => vm.isMoving ?? (differs(vm) && vm.running !== true));
+  const explained = [...outage.vms, ...down.map(({ name }) => name)];
+  const members = stack.members.filter((one) => differs(one) && !explained.includes(one.name));
+  const others = stack.others.filter(
+    (one) =>
+      differs(one) &&
+      !outage.hosts.includes(one.hypervisor) &&
+      !(outage.hidesCluster && one.hypervisor === ""),
+  );
+  return [
+    ...stack.vms
+      .filter(({ name }) => !outage.vms.includes(name))
+      .flatMap((vm) => judgeVm(vm) ?? []),
+    ...members.map(judgeMember),
+    ...others.map(({ resource, condition, drifted }) => {
+      const what = `${resource}: ${condition} ${driftedSiteKeys(resource, drifted)}`.trimEnd();
+      return asFault("drift", resource, what, DRIFT_REMEDY);
+    }),
+  ];
+}
+
+function judgeVm(vm: VmStatus): StackFinding | undefined {
+  const { name, hypervisor, running, condition, drifted } = vm;
+  if (vm.isMoving) {
+    const now = running
+      ? `It runs on ${hypervisor}.`
+      : `It is down, and its data is on ${hypervisor}.`;
+    const remedy = `Finish the move, or undo its edit. For both, run: ${ownCommand("up")}`;
+    return asFault("unfinished", name, `The move of ${name} has not ended. ${now}`, remedy);
+  }
+  if (condition === "gone") {
+    return asFault("drift", name, `${name} is gone from ${hypervisor}.`, DRIFT_REMEDY);
+  }
+  if (condition === "drifted") {
+    const isDown = running === false && drifted.includes("running");
+    const what = isDown ? "does not run." : `has drifted: ${driftedSiteKeys("MicroVm", drifted)}`;
+    return asFault("drift", name, `${name} ${what}`, DRIFT_REMEDY);
+  }
+  if (!vm.stale) return undefined;
+  const what = `${name} is stale: it does not run the installed system or hardware.`;
+  return asWarning("drift", name, what, `To change that: ${ownCommand(`restart ${name}`)}`);
+}
+
+function judgeMember({
+  name,
+  state,
+  condition,
+  drifted,
+  reason,
+}: ClusterMemberStatus): StackFinding {
+  const ofDrift = drifted.includes("status")
+    ? `is ${state}`
+    : `has drifted: ${driftedSiteKeys("K0sNode", drifted)}`;
+  const what = `The member ${name} ${condition === "gone" ? "is gone" : ofDrift}`;
+  return asFault("drift", name, reason === "" ? what : `${what}: ${reason}`, DRIFT_REMEDY);
+}
+
+/** The warnings of the provider, each once. The provider says which of them are faults. */
+export function findReportedTroubles(stack: ObservedStack): StackFinding[] {
+  const outage = traceHostOutage(stack);
+  const found = new Map<string, StackFinding>();
+  for (const { resource, text, isFault } of stack.reports) {
+    if (!isFault && (found.has(text) || outage.explains(text))) continue;
+    const [what = "", ...remedy] = text.split("\n").map((line) => line.trim());
+    found.set(text, (isFault ? asFault : asWarning)("health", resource, what, ...remedy));
+  }
+  return [...found.values()];
+}
+
+export function findPendingWork({ unfinished = [] }: ObservedStack): StackFinding[] {
+  return unfinished.map(({ object, what, remedy }) =>
+    asWarning("unfinished", object, what, remedy),
+  );
+}

@@ -1,0 +1,106 @@
+/** Observes a whole stack, for `status` and `drift`. findings/ judges the result. */
+import { z } from "zod";
+import { COMPONENT_PREFIX } from "../../contract/components";
+import { stopsApi } from "../../contract/stoppedCluster";
+import { observeClusterBackups } from "../../provider/survey/data";
+import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
+import { tryLoadSiteModel } from "../plan/offHosts";
+import { K0S_CLUSTER_TYPE } from "../stack/cluster";
+import { buildClusterLayout } from "../stack/hostLoss/layout";
+import { assessHostLosses, withObservedBackups } from "../stack/hostLoss/losses";
+import { StackHosts } from "../stack/stackHosts";
+import type { StackFlags, StackState } from "../stack/state";
+import { tabulateStack, unreadHypervisors } from "./findings/observedStack";
+import type { ClusterBackupDuty, ObservedStack } from "./findings/observedStack";
+
+/** Undefined after an interruption, which makes hosts look unreachable. */
+export async function observeStack(
+  state: StackState,
+  flags: StackFlags,
+  signal: AbortSignal,
+): Promise<ObservedStack | undefined> {
+  const stackHosts = new StackHosts(state, signal);
+  try {
+    const stack = await readStack(stackHosts, state, flags);
+    return signal.aborted ? undefined : stack;
+  } catch (error) {
+    if (signal.aborted) return undefined;
+    throw error;
+  } finally {
+    stackHosts.close();
+  }
+}
+
+async function readStack(
+  stackHosts: StackHosts,
+  state: StackState,
+  flags: StackFlags,
+): Promise<ObservedStack> {
+  const [found, returnedHosts] = await Promise.all([
+    stackHosts.observe(flags.directory),
+    stackHosts.observeReturnedHosts(),
+  ]);
+  const layout = buildClusterLayout(state.declared ?? []);
+  const silent = found.hosts
+    .filter(({ reason, closed }) => reason !== "" && closed === undefined)
+    .map(({ host }) => host);
+  const [live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
+    stackHosts.observeServices(found),
+    stackHosts.observeVolumes(found),
+    stackHosts.observeRevisions(found),
+    stackHosts.observeApps(found),
+    layout &&
+      state.config.cluster &&
+      observeClusterBackups(stackHosts.context(state.prefix), silent),
+  ]);
+  const tables = tabulateStack(found, live, layout?.serviceRange);
+  const announced = live.services.filter(({ node }) => node !== undefined).map(({ name }) => name);
+  const losses = assessHostLosses(layout, announced, unreadHypervisors(tables));
+  return {
+    ...tables,
+    returnedHosts,
+    ...(silent.length > 0 && { pendingHostEdits: findPendingHostEdits(state, flags) }),
+    losses: clusterBackups ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck) : losses,
+    fluxRevisions,
+    volumes,
+    apps,
+    clusterBackups,
+    backupDuty: readClusterBackupDuty(state, flags),
+  };
+}
+
+function findPendingHostEdits({ config }: StackState, flags: StackFlags) {
+  const edits: NonNullable<ObservedStack["pendingHostEdits"]> = {};
+  for (const { name, forget, endpoint } of tryLoadSiteModel(flags)?.hypervisors ?? []) {
+    if (forget) edits[name] = "forget";
+    else if (endpoint.hostKey !== config.hosts[name]?.hostKey) edits[name] = "hostKey";
+  }
+  return edits;
+}
+
+const withSchedule = z.object({ backupSchedule: z.enum(BACKUP_SCHEDULES) });
+
+/** Undefined if the cluster has no schedule, or is stopped. */
+export function readClusterBackupDuty(
+  { config: { cluster }, declared = [] }: StackState,
+  flags: StackFlags,
+): ClusterBackupDuty | undefined {
+  if (cluster?.backup === undefined || stopsApi(Object.values(cluster.members))) return undefined;
+  const [recorded] = declared
+    .filter(({ type }) => type === `${COMPONENT_PREFIX}Site`)
+    .flatMap(({ outputs }) => withSchedule.safeParse(outputs).data?.backupSchedule ?? []);
+  // Releases before 0.12.0 have not recorded it.
+  const schedule = recorded ?? tryLoadSiteModel(flags)?.cluster?.backup?.schedule ?? "none";
+  if (schedule === "none") return undefined;
+  const created = declared.find(({ type }) => type === K0S_CLUSTER_TYPE)?.created;
+  return { schedule, since: created ? Date.parse(created) : 0, members: cluster.members };
+}
+
+/** The state with these hypervisors in maintenance, because the run has left them out. */
+export function withHostsLeftOut(state: StackState, names: readonly string[]): StackState {
+  const hosts = Object.entries(state.config.hosts).map(
+    ([name, host]) =>
+      [name, names.includes(name) && !host.forget ? { ...host, maintenance: true } : host] as const,
+  );
+  return { ...state, config: { ...state.config, hosts: Object.fromEntries(hosts) } };
+}

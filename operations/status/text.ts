@@ -1,0 +1,196 @@
+/** The status of a stack on a terminal: its tables, then its findings and the verdict. Pure. */
+import { list, shortList } from "../../contract/plural";
+import { formatSize, formatRoundedSize } from "../../contract/sizes";
+import type { AppsStatus } from "../../provider/survey/apps";
+import type { HostLoss } from "../stack/hostLoss/losses";
+import { describeLostServices, hostLossColumns } from "../stack/hostLoss/table";
+import type { RetentionStatus } from "../stack/releasedVolumes";
+import { safeLine } from "../terminal/escape";
+import { formatTable } from "../terminal/table";
+import type { Terminal } from "../terminal/terminal";
+import {
+  CLAIM_COLUMNS,
+  adviseOnMissingBackups,
+  backupAgeCell,
+  claimTableRow,
+  describeDailyCheck,
+  describeLostClaims,
+} from "./claimsText";
+import type { StackFinding } from "./findings/finding";
+import { isOnSkippedHost, unreadHypervisors } from "./findings/observedStack";
+import type {
+  ClusterMemberStatus,
+  HypervisorStatus,
+  ObservedStack,
+  VmStatus,
+} from "./findings/observedStack";
+import { hasOneNextStep } from "./findings/recovery";
+import { driftedSiteKeys } from "./findings/resources";
+import type { ServiceStatus } from "./findings/services";
+import { formatFindingsAndVerdict } from "./findingsText";
+import {
+  RELEASED_PV_COLUMNS,
+  lostVolumesText,
+  releasedVolumeRow,
+  pvRetentionText,
+} from "./volumesText";
+
+export function statusText(
+  stack: ObservedStack,
+  findings: readonly StackFinding[],
+  terminal: Terminal,
+  showsOwnership = false,
+): string {
+  const { hypervisors, vms, members, services = [], apps, volumes, ownership, losses } = stack;
+  const titled: Titled = (title, head, rows) => {
+    const safe = rows.map((row) => row.map((cell) => safeLine(cell)));
+    return rows.length === 0
+      ? ""
+      : `${title}:\n${formatTable(head, safe, terminal.screen?.columns)}`;
+  };
+  const advises = !hasOneNextStep(stack);
+  const sections = [
+    clusterText(stack),
+    titled("Hypervisors", HOST_COLUMNS, hypervisors.map(hostRow)),
+    titled("VMs", VM_COLUMNS, vms.map(vmRow)),
+    titled("Members of the cluster", MEMBER_COLUMNS, members.map(memberRow)),
+    titled("Services of the type LoadBalancer", SERVICE_COLUMNS, services.map(serviceRow)),
+    apps ? claimSection(apps, titled, advises) : "",
+    describeDailyCheck(apps?.dailyCheck),
+    ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled, advises) : []),
+    showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
+    lossTable(losses, unreadHypervisors(stack), titled),
+    ...describeLostServices(losses),
+    describeLostClaims(apps?.claims ?? []),
+    formatFindingsAndVerdict(findings, terminal),
+  ];
+  return sections.filter((section) => section !== "").join("\n\n");
+}
+
+type Titled = (title: string, head: string[], rows: string[][]) => string;
+
+const sizeCell = (mib: number | undefined, format = formatSize): string =>
+  mib === undefined ? "-" : format(mib);
+
+/** The endpoint, and the commits that Flux has applied: `main@sha1:5f1c2b0a9d8e`. */
+function clusterText({ cluster, fluxRevisions }: ObservedStack): string {
+  const lines = cluster === undefined ? [] : [`Cluster: ${cluster.name} at ${cluster.endpoint}`];
+  if (fluxRevisions !== undefined) {
+    const short = fluxRevisions.map((one) => one.replace(/(?<=:[0-9a-f]{12})[0-9a-f]+$/, ""));
+    lines.push(`Flux runs: ${safeLine(shortList(3, short)) || "unknown"}`);
+  }
+  return lines.join("\n");
+}
+
+function claimSection(apps: AppsStatus, titled: Titled, advises: boolean): string {
+  const { claims, backups, failedReads } = apps;
+  if (claims.length === 0) return "";
+  const rows = claims.map((one) => {
+    const age = backupAgeCell(backups?.claims[one.claim]);
+    return [...claimTableRow(one), age === "none" && failedReads ? "unknown" : age];
+  });
+  const table = titled("Claims", [...CLAIM_COLUMNS, "BACKUP"], rows);
+  return advises ? [table, ...adviseOnMissingBackups(apps)].join("\n") : table;
+}
+
+function volumeSections(
+  volumes: RetentionStatus,
+  lost: readonly string[],
+  titled: Titled,
+  advises: boolean,
+): string[] {
+  const usable = volumes.released.filter(({ name }) => !lost.includes(name));
+  const rows = usable.map((one) => releasedVolumeRow(one));
+  const table = titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows);
+  if (!advises) return [table];
+  return [
+    table,
+    pvRetentionText({ ...volumes, released: usable }),
+    lostVolumesText(volumes.released.filter(({ name }) => lost.includes(name))),
+  ];
+}
+
+function lossTable(losses: readonly HostLoss[], down: string[], titled: Titled): string {
+  const columns = hostLossColumns(losses);
+  const besides = down.length === 0 ? "" : `, with ${list(down)} counted as down`;
+  return titled(
+    `What would happen if a hypervisor failed${besides}`,
+    ["IF DOWN", ...columns.map(({ head }) => head)],
+    losses.map((loss) => [
+      loss.hypervisor,
+      ...columns.map(({ text, cell = text }) => cell(loss) ?? ""),
+    ]),
+  );
+}
+
+const OWNERSHIP_COLUMNS = ["OBJECT IN THE CLUSTER", "CHANGED BY"];
+
+const joinRemarks = (...remarks: (string | false)[]): string => remarks.filter(Boolean).join("; ");
+
+const HOST_COLUMNS = ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""];
+
+const hostRow = ({
+  name,
+  state,
+  isEmptied,
+  rebootRequired,
+  failedChecks,
+  room,
+}: HypervisorStatus): string[] => [
+  name,
+  sizeCell(room?.memoryMiB, formatRoundedSize),
+  sizeCell(room?.diskMiB, formatRoundedSize),
+  isEmptied ? "no data" : state,
+  joinRemarks(
+    rebootRequired && "reboot required",
+    failedChecks.length > 0 && `failed checks: ${failedChecks.join(", ")}`,
+  ),
+];
+
+function conditionRemark(
+  type: string,
+  condition: VmStatus["condition"],
+  drifted: readonly string[],
+): string {
+  if (drifted.length > 0) return `drifted: ${driftedSiteKeys(type, drifted)}`;
+  if (condition === "unread") return "not read";
+  return condition === "ok" || condition === "drifted" ? "" : condition;
+}
+
+const VM_COLUMNS = ["NAME", "HYPERVISOR", "ADDRESS", "VCPU", "MEMORY", "DISKS", "STATE", ""];
+
+const vmRow = ({ running, condition, ...vm }: VmStatus): string[] => [
+  vm.name,
+  vm.hypervisor,
+  vm.address || "-",
+  String(vm.vcpu ?? "-"),
+  sizeCell(vm.memoryMiB),
+  sizeCell(vm.diskMiB),
+  running === null || isOnSkippedHost(condition) ? "unknown" : running ? "running" : "stopped",
+  vm.isMoving
+    ? "moving"
+    : joinRemarks(vm.stale && "stale", conditionRemark("MicroVm", condition, vm.drifted)),
+];
+
+const MEMBER_COLUMNS = ["NAME", "K0S", "ROLE", "STATE", ""];
+
+function memberRow({
+  name,
+  k0sVersion,
+  role,
+  state,
+  condition,
+  drifted,
+}: ClusterMemberStatus): string[] {
+  const besidesState = drifted.filter((path) => path !== "status");
+  const remark = conditionRemark("K0sNode", condition, besidesState);
+  return [name, k0sVersion || "-", role, isOnSkippedHost(condition) ? "unknown" : state, remark];
+}
+
+const SERVICE_COLUMNS = ["SERVICE", "ADDRESS", "NODE"];
+
+const serviceRow = ({ name, addresses, node, state }: ServiceStatus): string[] => [
+  name,
+  addresses.join(", ") || "pending",
+  node ?? (state === "not announced" ? "none" : "-"),
+];

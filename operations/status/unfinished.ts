@@ -1,0 +1,82 @@
+/** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
+import { NoSiteFile } from "../../base/project";
+import { LOST_STATE_REMEDY } from "../../base/remedies";
+import { ownCommand } from "../../contract/commands";
+import type { FaultAndRemedy } from "../../contract/faults";
+import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
+import { STACK_LOCK_REMEDY } from "../pulumi/access";
+import { findStackLockHolder } from "../pulumi/stackLock";
+import { readLastRun } from "../stack/lastRun";
+import { readSiteModel, siteFile } from "../stack/site";
+import type { StackFlags, StackState } from "../stack/state";
+import { errorText } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import type { ObservedStack, VmStatus } from "./findings/observedStack";
+import { describeUnappliedEdits } from "./findings/unapplied";
+
+/** For `status`. What cannot be read counts as unfinished too. */
+export async function findUnfinishedWork(
+  terminal: Terminal,
+  flags: StackFlags,
+  state: StackState,
+  vms: readonly VmStatus[],
+): Promise<Pick<ObservedStack, "unfinished" | "withoutSiteFile">> {
+  const unread = (what: string) => (error: unknown) => [
+    { what: `${what}: ${errorText(error)}`, remedy: "" },
+  ];
+  const [ofRun, ofSite] = await Promise.all([
+    ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
+    ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
+  ]);
+  return {
+    unfinished: [
+      ...ofRun.map((one) => ({ ...one, object: "the last run" })),
+      ...(ofSite ?? []).map((one) => ({ ...one, object: "the site file" })),
+    ],
+    ...(ofSite === undefined && { withoutSiteFile: true }),
+  };
+}
+
+async function ofLastRun(flags: StackFlags, state: StackState): Promise<FaultAndRemedy[]> {
+  const holder = await findStackLockHolder(flags);
+  if (holder !== undefined) {
+    return [{ ...NOT_ENDED, remedy: `${NOT_ENDED.remedy}\nThe lock is that of ${holder}.` }];
+  }
+  // A run that was killed has no entry in the history.
+  if (state.isBeingUpdated === true) return [NOT_ENDED];
+  const last = await readLastRun(flags);
+  if (last === undefined || last.result === "succeeded") return [];
+  if (last.result !== "failed") return [NOT_ENDED];
+  const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
+  const remedy =
+    "Unless it was cancelled, correct its cause. " +
+    `Then continue with: ${ownCommand(last.command)}`;
+  return [{ what: `The last ${last.command} failed. It began at ${time}.`, remedy }];
+}
+
+const NOT_ENDED = {
+  what: "The last run has not ended: it still runs, or it was killed.",
+  remedy: `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`,
+};
+
+/** Undefined if the stack has no site file. */
+async function ofSiteFile(
+  terminal: Terminal,
+  { directory, stack }: StackFlags,
+  state: StackState,
+  vms: readonly VmStatus[],
+): Promise<FaultAndRemedy[] | undefined> {
+  const site = await siteFile(directory, stack).catch((error: unknown) => {
+    // A program of the user can name its files itself.
+    if (error instanceof Error && error.cause instanceof NoSiteFile) return undefined;
+    throw error;
+  });
+  if (site === undefined) return undefined;
+  const model = readSiteModel({ ...terminal, note: () => undefined }, site);
+  const digests = [siteFileDigest(site.file), legacySiteFileDigest(site.file)];
+  const parts = describeUnappliedEdits(model, digests, state, vms);
+  if (parts.length === 0) return [];
+  const what = ["The stack differs from its site file.", ...parts].join("\n");
+  const ifLost = state.resources.length === 0 ? `\n${LOST_STATE_REMEDY}` : "";
+  return [{ what, remedy: `See the plan: ${ownCommand("up")}${ifLost}` }];
+}

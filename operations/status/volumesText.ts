@@ -1,0 +1,54 @@
+/** The volumes of claims in a status and a preview. Pure. */
+import { ownCommand } from "../../contract/commands";
+import { plural, shortList } from "../../contract/plural";
+import type { ReleasedVolume, RetentionStatus } from "../stack/releasedVolumes";
+
+const MAX_NAMES = 20;
+
+export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
+
+export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
+  const { name, claim, size, created, since } = volume;
+  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
+}
+
+function noteOf({ state, replacedBy }: ReleasedVolume): string {
+  if (state === "reserved") return "reserved for the next claim of this name";
+  if (state === "erasing") return "waits for its provisioner to erase it";
+  return replacedBy === undefined ? "" : `replaced by ${replacedBy}`;
+}
+
+/** `3 days`. */
+function ageOf(time: string, now: number): string {
+  const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
+  if (minutes < 120) return plural(minutes, "minute");
+  const hours = Math.floor(minutes / 60);
+  return hours < 48 ? plural(hours, "hour") : plural(Math.floor(hours / 24), "day");
+}
+
+export const unretainedText = (claims: readonly string[]): string =>
+  `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
+
+/** The lines below the table. Empty if there is nothing to say. */
+export function pvRetentionText({ released, uncovered, unbound }: RetentionStatus): string {
+  const lines: string[] = [];
+  if (released.length > 0) {
+    lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
+    lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
+  }
+  if (uncovered.length > 0) lines.push(unretainedText(uncovered));
+  if (unbound.length > 0) {
+    lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
+  }
+  return lines.join("\n");
+}
+
+/** Released volumes that cannot be reattached. Their names are those of their directories. */
+export function lostVolumesText(lost: readonly ReleasedVolume[]): string {
+  if (lost.length === 0) return "";
+  return [
+    "Former volumes that no worker has. A lost host or a retained image may still have them:",
+    ...lost.map(({ name, claim }) => `  ${name}  ${claim}`),
+    `Remove one from this list: ${ownCommand("purge VOLUME")}`,
+  ].join("\n");
+}

@@ -1,0 +1,64 @@
+/** The programs that a site needs on this machine, and the commands that install them. */
+import { homedir } from "node:os";
+import { delimiter, join } from "node:path";
+import { findProgram } from "../../base/programs";
+import type { SiteModel } from "../../site/model";
+import { localFinding } from "./doctorFinding";
+import type { DoctorFinding } from "./doctorFinding";
+
+/**
+ * nixpkgs has only older versions. The installer includes the language host for Node. Without the
+ * option, it fails if the shell's startup file is read-only, as with home-manager.
+ */
+export const INSTALL_PULUMI =
+  "curl -fsSL https://get.pulumi.com | sh -s -- --no-edit-path && " +
+  'export PATH="$HOME/.pulumi/bin:$PATH"';
+
+let addedPulumi: string | undefined;
+
+/** The path of Pulumi, if only `addPulumiToPath` has made it available. */
+export const pulumiOutsidePath = (): string | undefined => addedPulumi;
+
+/** Adds the directory of Pulumi's installer to PATH, if Pulumi is there and not on PATH. */
+export function addPulumiToPath(environment = process.env, home = homedir()): void {
+  const path = environment["PATH"] ?? "";
+  const installed = join(home, ".pulumi", "bin");
+  if (findProgram("pulumi", path) !== undefined) return;
+  if (findProgram("pulumi", installed) === undefined) return;
+  addedPulumi = join(installed, "pulumi");
+  environment["PATH"] = [path, installed].filter(Boolean).join(delimiter);
+}
+
+export const INSTALL_NIX_REMEDY =
+  "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
+  "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
+
+/**
+ * Starts a shell in which these packages of nixpkgs precede all other versions. In the user's
+ * profile, they would conflict with an older version, and `nix-env` refuses a profile that
+ * `nix profile` has changed. It uses nixos-unstable, because the user's release may have Helm 3.
+ */
+const nixShellCommand = (...attributes: string[]): string =>
+  "nix --extra-experimental-features 'nix-command flakes' shell " +
+  attributes.map((one) => `'github:NixOS/nixpkgs/nixos-unstable#${one}'`).join(" ");
+
+/** The remedy for missing or old programs, by their attributes in nixpkgs. */
+export const installRemedy = (...attributes: string[]): string =>
+  `Work in the shell that this starts: ${nixShellCommand(...attributes)}`;
+
+/** A finding if the program is not on PATH. `use` completes "PROGRAM is not on PATH: ". */
+export function checkOnPath(program: string, attribute: string, use: string): DoctorFinding[] {
+  if (findProgram(program) !== undefined) return [];
+  return [localFinding(`${program} is not on PATH: ${use}`, installRemedy(attribute))];
+}
+
+/** Reports missing programs that `up` does not run, but the operator of this site does. */
+export function checkOptionalPrograms({ cluster, gitOps }: SiteModel): DoctorFinding[] {
+  const hasTree = gitOps?.tree !== undefined;
+  const needsAge = cluster?.backup !== undefined || hasTree;
+  return [
+    ...(cluster === undefined ? [] : checkOnPath("kubectl", "kubectl", "it operates the cluster")),
+    ...(needsAge ? checkOnPath("age", "age", "it opens backups, and age-keygen makes keys") : []),
+    ...(hasTree ? checkOnPath("flux", "fluxcd", "it writes the manifests of Flux") : []),
+  ];
+}

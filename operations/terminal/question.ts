@@ -1,0 +1,56 @@
+/** Asks people on the terminal. */
+import { createInterface } from "node:readline/promises";
+import { printableLines } from "../../base/printable";
+import { withCliTarget } from "./advice";
+import { CliError, EXIT, failUsage } from "./errors";
+import { handleClosedTerminal, runInterruptibly } from "./interrupt";
+import type { Terminal } from "./terminal";
+import { wrapForTerminal } from "./wrap";
+
+/** Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it. */
+export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
+  if (!process.stdin.isTTY) failUsage("there is no terminal to ask", remedy);
+  // The listener stays, because `close` sets the mode of the terminal, which can fail too.
+  process.stdin.off("error", handleClosedTerminal).on("error", handleClosedTerminal);
+  const lines = createInterface({ input: process.stdin, output: process.stderr });
+  // At the end of the input, the question would stay open, and Node would exit without a cleanup.
+  const closed = new AbortController();
+  for (const event of ["close", "error"]) lines.on(event, () => closed.abort());
+  try {
+    const prompt = wrapForTerminal(printableLines(withCliTarget(question)), process.stderr.columns);
+    const options = { signal: AbortSignal.any([signal, closed.signal]) };
+    return (await lines.question(prompt, options)).trim();
+  } catch (error) {
+    // After Ctrl-C, the cursor is still behind the question.
+    process.stderr.write("\n");
+    throw error;
+  } finally {
+    lines.close();
+  }
+}
+
+export const askInterruptibly = (question: string, remedy: string): Promise<string> =>
+  runInterruptibly((signal) => ask(question, remedy, signal));
+
+/** Asks until the answer is clear. `remedy`: the flag that answers without a terminal. */
+export async function askYesNo(text: string, remedy: string, byDefault: boolean): Promise<boolean> {
+  for (;;) {
+    const answer = await askInterruptibly(`${text} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
+    if (answer === "") return byDefault;
+    if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
+  }
+}
+
+/** Throws unless the user types `name`, or has `given` it with --confirm. */
+export async function confirmByTypingName(
+  terminal: Terminal,
+  question: string,
+  name: string,
+  given: string | undefined,
+  signal: AbortSignal,
+): Promise<void> {
+  const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
+  if (answer === name) return;
+  terminal.note(`${name} stays.`);
+  throw new CliError(`the answer was not ${name}`, EXIT.usage);
+}

@@ -1,0 +1,103 @@
+/**
+ * Observes what threatens the data of a stack, and is no output of a resource: the disks of hosts,
+ * the backups and the claims. The last lines of `up` need that. An `up` without changes must not
+ * log in again, so its preview takes the survey over the connections of the refresh.
+ */
+import { collectFailedReads } from "../../base/partialReads";
+import type { FailedRead } from "../../base/partialReads";
+import { parseUrn } from "../../base/urn";
+import type { WireMap } from "../../base/wire";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { readAppsStatus } from "./apps";
+import type { AppsDepth, AppsStatus } from "./apps";
+import { listBackups } from "../backup/backups";
+import type { ClusterBackup } from "../backup/backups";
+import type { Context } from "../lifecycle/resource";
+import { isApiStopped } from "../lifecycle/stoppedApi";
+import { hasRecoveryRecord } from "../resources/hypervisor/recoveryRecord";
+
+/** A file system of a hypervisor that has images. */
+export interface ImageFileSystem {
+  host: string;
+  /** Absent for the images of which df has said nothing. */
+  space?: { mountPoint: string; usedKiB: number; freeKiB: number };
+  /** By how much its sparse images can still grow. */
+  unwrittenKiB: number;
+}
+
+export interface ClusterBackupsSeen {
+  /** The oldest first. */
+  backups: ClusterBackup[];
+  /** Hypervisor -> why its backups were not listed. */
+  unread: Record<string, string>;
+}
+
+export interface DataSurvey {
+  disks?: ImageFileSystem[];
+  isInRecovery?: true;
+  clusterBackups?: ClusterBackupsSeen;
+  apps?: AppsStatus;
+  /** Present in place of the others if the survey has failed. */
+  failedReads?: FailedRead[];
+}
+
+export function listImageFileSystems(
+  host: string,
+  { images }: Pick<HostFacts, "images">,
+): ImageFileSystem[] {
+  const found = new Map<string | undefined, ImageFileSystem>();
+  for (const { space, sizeBytes, allocatedBytes } of images.values()) {
+    const disk = found.get(space?.mountPoint) ?? { host, ...(space && { space }), unwrittenKiB: 0 };
+    disk.unwrittenKiB += Math.ceil(Math.max(0, sizeBytes - allocatedBytes) / 1024);
+    found.set(space?.mountPoint, disk);
+  }
+  return [...found.values()];
+}
+
+/** `silent`: hypervisors that are known not to answer. */
+export async function observeClusterBackups(
+  context: Context,
+  silent: readonly string[] = [],
+): Promise<ClusterBackupsSeen> {
+  const { backups, unread } = await listBackups(context.pool, context, silent);
+  return { backups, unread: Object.fromEntries(unread) };
+}
+
+/** The part of the survey that belongs to a resource. Only hosts and the cluster have one. */
+export async function surveyResourceData(
+  context: Context,
+  type: string,
+  { host }: WireMap,
+  depth: AppsDepth,
+): Promise<DataSurvey | undefined> {
+  const { pool } = context;
+  if (type === "Hypervisor" && typeof host === "string" && pool.closed(host) === undefined) {
+    const facts = await pool.get(host).read(context);
+    const isInRecovery = hasRecoveryRecord(facts, context.urn);
+    return { disks: listImageFileSystems(host, facts), ...(isInRecovery && { isInRecovery }) };
+  }
+  if (type !== "K0sCluster" || pool.config.cluster === undefined || isApiStopped(context)) {
+    return undefined;
+  }
+  const [apps, clusterBackups] = await Promise.all([
+    readAppsStatus(context, depth),
+    pool.config.cluster.backup && observeClusterBackups(context),
+  ]);
+  return { apps, ...(clusterBackups && { clusterBackups }) };
+}
+
+/** Sends that part to the CLI. A failure goes there too, and does not fail the refresh. */
+export async function sendDataSurvey(
+  context: Context,
+  type: string,
+  inputs: WireMap,
+): Promise<void> {
+  const failedReads: FailedRead[] = [];
+  const tryRead = collectFailedReads(failedReads);
+  const found = await tryRead(
+    `${type} ${parseUrn(context.urn).name}`,
+    surveyResourceData(context, type, inputs, "suspects"),
+  );
+  const survey = failedReads.length > 0 ? { failedReads } : found;
+  if (survey !== undefined) context.log.notice({ kind: "survey", urn: context.urn, survey });
+}

@@ -1,0 +1,60 @@
+/** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
+import { copyUpCommand } from "../../../../operations/copies/command";
+import { tryPulumi } from "../../../../operations/pulumi/runner";
+import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
+
+jest.mock("../../../../operations/pulumi/runner", () => ({
+  ...jest.requireActual<object>("../../../../operations/pulumi/runner"),
+  tryPulumi: jest.fn(() => Promise.resolve('{ "web": { "a/b": "curl http://192.0.2.9/" } }')),
+}));
+jest.mock("../../../../operations/deploy/appAddresses", () => ({
+  inspectApps: () => Promise.resolve({ unreachable: new Map(), waiting: [] }),
+}));
+jest.mock("../../../../operations/stack/site", () => ({
+  siteFile: () => ({ file: "dev.yaml" }),
+  readWholeSite: () => ({
+    model: { copies: { count: 2, lifetimeSeconds: 60 }, gitOps: { tree: { directory: "." } } },
+  }),
+  hostsConfig: () => ({}),
+}));
+jest.mock("../../../../operations/lock/backend", () => ({
+  ...jest.requireActual<object>("../../../../operations/lock/backend"),
+  CopyStackBackend: {
+    open: () => ({
+      base: "dev",
+      directory: ".",
+      qualified: (stack: string) => `org/${stack}`,
+      deploy: () => true,
+    }),
+  },
+}));
+jest.mock("../../../../operations/copies/leases", () => ({
+  ...jest.requireActual<object>("../../../../operations/copies/leases"),
+  CopyLeases: jest.fn((backend: object) => ({
+    backend,
+    all: () => [],
+    withLock: (_caller: object, _holder: string, _unlocks: boolean, work: () => unknown) => work(),
+  })),
+}));
+jest.mock("../../../../operations/copies/take", () => ({
+  gitHeadCommit: () => undefined,
+  describeCopyHolder: () => "",
+  leaseFreeCopy: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
+}));
+
+async function printed(json: boolean): Promise<string> {
+  const lines: string[] = [];
+  const print = (text: string): void => void lines.push(text);
+  const terminal = { ...makeStdioTerminal(), print, note: () => undefined };
+  await copyUpCommand(terminal, "pr-17", { directory: ".", stack: "org/dev", json });
+  return lines.join("\n");
+}
+
+test("the text ends with the command that reaches the app of this copy", async () => {
+  expect(await printed(false)).toMatch(/^dev-2 is up .*\nTo reach a\/b:\n +curl \S+192.0.2.9\/$/);
+  expect(tryPulumi).toHaveBeenCalledWith(".", expect.arrayContaining(["--stack=org/dev-2"]));
+});
+
+test("--json prints only JSON", async () => {
+  expect(JSON.parse(await printed(true))).toMatchObject({ stack: "dev-2", holder: "pr-17" });
+});

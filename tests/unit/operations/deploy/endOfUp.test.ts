@@ -1,0 +1,220 @@
+/** `up` says "deployed", and prints the command for an app, only if that is true. */
+import { writeFileSync } from "node:fs";
+import { ProviderError } from "../../../../base/errors";
+import { appsToComeBack, objectsChangedByFlux } from "../../../../operations/deploy/up";
+import { awaitServiceAddresses, inspectApps } from "../../../../operations/deploy/appAddresses";
+import { repeatAfterErrors } from "../../../../operations/deploy/appAddresses";
+import * as repository from "../../../../operations/deploy/repository";
+import { parseKubeObject } from "../../../../clients/kube/objectClient";
+import { NOTICES_FILE_ENV } from "../../../../contract/notices";
+import { sendDataSurvey } from "../../../../provider/survey/data";
+import { StackHosts } from "../../../../operations/stack/stackHosts";
+import { contextOf } from "../../provider/context";
+import { END, logOf, step, urnOf } from "../plan/eventLog";
+import { place, pulumiPreviews, run, useStandIns } from "../../cli/standIns";
+
+jest.mock("../../../../operations/deploy/appAddresses", () => ({
+  ...jest.requireActual<object>("../../../../operations/deploy/appAddresses"),
+  inspectApps: jest.fn(),
+}));
+jest.mock("../../../../operations/deploy/repository");
+
+useStandIns();
+afterEach(() => jest.useRealTimers());
+
+const WEB = { "a/b": "curl --retry 60 http://192.0.2.9/" };
+
+describe("the last lines", () => {
+  beforeEach(() => writeFileSync(place("outputs"), JSON.stringify({ web: WEB })));
+  const find = jest.mocked(inspectApps);
+  const fine = { unreachable: new Map(), waiting: [] };
+  const web = { workload: "Deployment a/web", namespace: "a", state: "0 of 1", cause: "no node" };
+
+  test("have the command of an app that has its address", async () => {
+    find.mockResolvedValue(fine);
+    const { out } = await run("up", "--yes");
+    expect(out).toMatch(/is deployed.*\nTo reach a\/b:\n +curl .* http:\/\/192.0.2.9\/$/);
+  });
+
+  test("have no command for an app that is scaled to 0", async () => {
+    find.mockResolvedValue({ ...fine, idle: ["a/b"] });
+    expect((await run("up", "--yes")).out).toMatch(/is deployed.*\na\/b .* scaled to 0\.$/);
+  });
+
+  test("do not say deployed while Gitea lacks the repository", async () => {
+    find.mockResolvedValue(fine);
+    jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
+    jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce("Gitea lacks it");
+    const { out, code } = await run("up", "--yes");
+    expect(out).toMatch(/Gitea lacks it\n.* 1 fault: Gitea\. .* status$/);
+    expect([code, out.includes("deployed")]).toEqual([0, false]);
+  });
+
+  test.each([
+    [
+      "The Service a/b has none",
+      () => Promise.resolve({ ...fine, unreachable: new Map([["a/b", "has none"]]) }),
+    ],
+    ["Deployment a/web: 0 of 1\n  no node", () => Promise.resolve({ ...fine, waiting: [web] })],
+    ["was not read: no route", () => Promise.reject(new Error("no route"))],
+  ])("say instead: %s", async (why, answer) => {
+    find.mockImplementation(answer);
+    const { out, code } = await run("up", "--yes");
+    expect(out).toMatch(new RegExp(`${why}\\n.* (not ready|1 fault: the apps)\\. .* status$`));
+    expect([code, /deployed|curl/.test(out)]).toEqual([0, false]);
+  });
+});
+
+test("the changed apps follow from the plan of the push, or are unknown if it has gaps", () => {
+  const changes = [{ action: "delete" as const, object: "Secret b/key", details: [] }];
+  const kustomizations = ["", "suspended"].map((held) => ({ name: "a/apps", held, changes }));
+  const flux = { isPushed: true, losses: [], unread: [], kustomizations };
+  const push = { op: "update", urn: urnOf("GitSeed", "tree") };
+  const changedWith = (more: object) =>
+    objectsChangedByFlux({ changes: [push], flux: { ...flux, ...more } });
+  expect(changedWith({})).toEqual(["Kustomization a/apps", "Secret b/key"]);
+  const hidden = [{ name: "a/b", held: "", changes: [{ object: "Deployment [secret]/web" }] }];
+  expect(changedWith({ kustomizations: hidden })).toBe("unknown");
+  expect(changedWith({ isPushed: false })).toEqual([]);
+  expect(changedWith({ unread: ["all Kustomizations"] })).toBe("unknown");
+});
+
+test.each([
+  ["restart", ["App shop/web"]],
+  ["stop", []],
+])("after a %s of its worker, up waits for %j", (effect, expected) => {
+  const stoppedApps = [{ name: "shop/web", occasions: ["(a local volume)"] }];
+  expect(appsToComeBack({ machines: [{ effect }], stoppedApps })).toEqual(expected);
+});
+
+describe("the address of a Service", () => {
+  const balanced = (status: object): object => ({ spec: { type: "LoadBalancer" }, status });
+  const at = (ip: string): object => balanced({ loadBalancer: { ingress: [{ ip }] } });
+  const type = "cilium.io/IPAMRequestSatisfied";
+  const refused = balanced({ conditions: [{ type, status: "False", message: "it is taken" }] });
+  const { signal } = new AbortController();
+
+  function look(web: Record<string, string>, deadline: number, ...answers: (object | undefined)[]) {
+    const get = (path: string) => {
+      expect(path).toBe("/api/v1/namespaces/a/services/b");
+      const found = answers.shift();
+      return Promise.resolve(found && parseKubeObject(found));
+    };
+    return awaitServiceAddresses(() => ({ get }), web, deadline, signal);
+  }
+
+  test.each([
+    [": Flux has not created it", undefined],
+    ["", balanced({})],
+    [": it has 192.0.2.8", at("192.0.2.8")],
+  ])("is missing%s", async (why, service) => {
+    const expected = `has not got its address 192.0.2.9${why}`;
+    expect([...(await look(WEB, 0, service))]).toEqual([["a/b", expected]]);
+  });
+
+  test("is not awaited if Cilium refuses it", async () => {
+    expect((await look(WEB, Infinity, refused)).get("a/b")).toMatch(/: it is taken$/);
+  });
+
+  test("is awaited while Flux applies the commit", async () => {
+    jest.useFakeTimers();
+    const found = look(WEB, Infinity, undefined, balanced({}), at("192.0.2.9"));
+    await jest.runAllTimersAsync();
+    expect((await found).size).toBe(0);
+  });
+
+  test("can be a port of a node", async () => {
+    const web = { "a/b (run it on hv1)": "curl http://10.0.0.2:30080/" };
+    const service = { spec: { type: "NodePort", ports: [{ nodePort: 30080 }] } };
+    expect((await look(web, 0, service)).size).toBe(0);
+  });
+});
+
+describe("the faults of the stack", () => {
+  const urn = urnOf("FluxHandOver", "flux");
+  const fault = { kind: "fault", urn, text: "apps fails" };
+  const sendInEachRun = (notice: object): void =>
+    writeFileSync(
+      place("before"),
+      `[ -z "$log" ] || echo '${JSON.stringify(notice)}' >"$${NOTICES_FILE_ENV}"`,
+    );
+
+  beforeEach(() => {
+    const type = "pulumi:providers:microvm";
+    const provider = { urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs: { hosts: "{}" } };
+    const resources = [provider, { urn, type: "microvm:index:FluxHandOver" }];
+    writeFileSync(place("outputs"), JSON.stringify({ deployment: { resources } }));
+  });
+  afterEach(() => jest.restoreAllMocks());
+
+  const gone = { claim: "shop/data", data: "gone" };
+  const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
+  test.each([
+    ["FluxHandOver flux", fault],
+    ["data of shop/data", { kind: "survey", survey: { apps: { unready: [], claims: [gone] } } }],
+    [
+      "disk of hv1",
+      { kind: "survey", survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },
+    ],
+  ])("come from the preview if nothing changes: %s", async (object, notice) => {
+    const context = jest.spyOn(StackHosts.prototype, "context");
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
+    sendInEachRun(notice);
+    const { out, code } = await run("up");
+    expect(out.split("\n").at(-1)).toContain(`but it has 1 fault: ${object}.`);
+    expect([code, out.includes("deployed"), context.mock.calls]).toEqual([0, false, []]);
+  });
+
+  test("include a survey that has failed", async () => {
+    const context = contextOf(urnOf("Hypervisor", "h"), { notice: sendInEachRun });
+    jest.spyOn(context.pool, "get").mockImplementation(() => {
+      throw new Error("I/O error");
+    });
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
+    await sendDataSurvey(context, "Hypervisor", { host: "h" });
+    const { out } = await run("up");
+    expect(out).toMatch(/Not read: Hypervisor h\n +I\/O error/);
+    expect(out).not.toContain("deployed");
+  });
+
+  test.each([
+    [{ faults: [] }, /is deployed/],
+    [{ faults: ["apps fails"] }, /fault apps fails\n.*1 fault/],
+    [{ condition: "unread", reason: "no route" }, /Not read: FluxHandOver flux\n +no route/],
+  ])("are read again after a change: %j", async (now, says) => {
+    jest
+      .spyOn(StackHosts.prototype, "observeResources")
+      .mockImplementation((all) => Promise.resolve(all.map((resource) => ({ resource, ...now }))));
+    sendInEachRun(fault);
+    expect((await run("up", "--yes")).out).toMatch(says);
+  });
+});
+
+test.each([
+  [{ K0sNode: "create" }, undefined],
+  [{ K0sNode: "same", GitSeed: "refresh" }, undefined],
+  [{ K0sNode: "delete", GitSeed: "same" }, "member"],
+  [{ GitSeed: "update", FluxHandOver: "same" }, "push"],
+  [{ GitSeed: "update", FluxHandOver: "update" }, undefined],
+])("after the steps %j, the doubt about the repository is %s", (steps, doubt) => {
+  const actual = jest.requireActual<typeof repository>("../../../../operations/deploy/repository");
+  const events = Object.entries(steps).map(([type, op]) => step(type, "a", { op }));
+  expect(actual.doubtAboutRepository(logOf(...events))).toBe(doubt);
+});
+
+test.each([
+  [1, 0, "read"],
+  [9, 60_000, "read"],
+  [99, 60_000, "failed"],
+])("after %i errors of the API in a wait of %i ms, the apps are %s", async (errors, ms, result) => {
+  jest.useFakeTimers();
+  let left = errors;
+  const read = () =>
+    left-- > 0
+      ? Promise.reject(new ProviderError("unreachable", "no API"))
+      : Promise.resolve("read");
+  const { signal } = new AbortController();
+  const found = repeatAfterErrors(read, Date.now() + ms, signal).catch(() => "failed");
+  await jest.runAllTimersAsync();
+  expect(await found).toBe(result);
+});

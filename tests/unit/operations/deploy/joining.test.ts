@@ -1,0 +1,190 @@
+/** A colleague's new clone: no selected stack, and perhaps no state. */
+import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { CONFIRMATION_FILE_ENV } from "../../../../contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../../../contract/notices";
+import { messageWithRemedy } from "../../../../operations/terminal/errors";
+import { END, step, urnOf } from "../plan/eventLog";
+import { calls, place, pulumiPreviews, run, ups, useStandIns } from "../../cli/standIns";
+
+const mockQuestion = jest.fn();
+jest.mock("node:readline/promises", () => ({
+  createInterface: () => ({ question: mockQuestion, on: jest.fn(), close: jest.fn() }),
+}));
+
+useStandIns();
+
+const SITE = "flake: path:/flake\nhypervisors: {}\nvms: {}\n";
+const NO_LOGIN = "PULUMI_ACCESS_TOKEN must be set for login during non-interactive CLI sessions";
+const NO_STACK = "no stack named 'prod' found";
+const { isTTY } = process.stdin;
+
+beforeEach(() => {
+  writeFileSync(place("Pulumi.yaml"), "name: site\n");
+  writeFileSync(place("Pulumi.prod.yaml"), "");
+  mkdirSync(place("stacks"), { recursive: true });
+  writeFileSync(place("stacks/prod.yaml"), SITE);
+  writeFileSync(place("outputs"), '{"deployment":{}}');
+  delete process.env["GITHUB_API_URL"];
+  process.stdin.isTTY = false;
+});
+afterEach(() => {
+  process.stdin.isTTY = isTTY;
+  const settings = readdirSync(place("")).filter((name) => /^Pulumi\..+\.yaml$/.test(name));
+  for (const name of [...settings, "stacks"]) rmSync(place(name), { recursive: true });
+});
+
+const failing = (message: string): string => `{ echo "error: ${message}" >&2; exit 255; }`;
+
+/** Nothing is selected, and the backend has these stacks. Other calls fail with `error`. */
+function backendHas(names: string[], error?: string): void {
+  const listed = JSON.stringify(names.map((name) => ({ name })));
+  const lines = [
+    `[ "$2" != --show-name ] || ${failing("no stack selected; please use ...")}`,
+    `[ "$2" != ls ] || exec echo '${listed}'`,
+    error === undefined ? "" : failing(error),
+  ];
+  writeFileSync(place("before"), lines.join("\n"));
+}
+
+const usedStacks = (): string[] => [
+  ...new Set(
+    calls()
+      .join(" ")
+      .match(/(?<=--stack=)\S+/g),
+  ),
+];
+
+describe("without a selection", () => {
+  test.each(["up --yes", "preview", "status", "validate --no-flake", "destroy --confirm prod"])(
+    "%s takes the only stack",
+    async (line) => {
+      backendHas(["organization/site/prod"]);
+      writeFileSync(place("stacks/example.yaml"), SITE);
+      expect((await run(...line.split(" "))).failure).toBeUndefined();
+      expect(usedStacks()).toEqual(["prod"]);
+    },
+  );
+
+  test("the stack keeps its organization, and its copies do not count", async () => {
+    backendHas(["acme/site/prod", "acme/site/prod-2"]);
+    writeFileSync(place("stacks/prod.yaml"), `${SITE}copies: { count: 2 }\n`);
+    await run("preview");
+    expect(usedStacks()).toEqual(["acme/site/prod"]);
+  });
+
+  test.each([
+    ["the backend", ["prod", "prod-2"], undefined],
+    ["the repository", ["prod"], "Pulumi.prod-2.yaml"],
+  ])("a second stack in %s is an error", async (_, names, settings) => {
+    backendHas(names);
+    if (settings !== undefined) writeFileSync(place(settings), "");
+    const { failure } = await run("up", "--yes");
+    expect(messageWithRemedy(failure)).toMatch(/the project has prod and prod-2\n.*--stack NAME/);
+    expect(usedStacks()).toEqual([]);
+  });
+
+  test("a backend that fails is not one without a selection", async () => {
+    writeFileSync(place("before"), failing("503"));
+    expect(messageWithRemedy((await run("up", "--yes")).failure)).toContain("503");
+    expect(usedStacks()).toEqual([]);
+  });
+});
+
+describe("without the state", () => {
+  const CASES: [string, () => void][] = [
+    ["no login", () => writeFileSync(place("before"), failing(NO_LOGIN))],
+    ["another backend", () => backendHas([], NO_STACK)],
+  ];
+
+  test.each(CASES)("with %s, commands lead to the backend", async (_, prepare) => {
+    prepare();
+    for (const command of ["up", "preview", "status", "kubeconfig", "destroy"]) {
+      const { out, failure } = await run(command);
+      const text = failure === undefined ? out : messageWithRemedy(failure);
+      expect(text).toMatch(/Log in to the backend .*pulumi .*login URL\n.*#let-a-colleague-join/);
+      expect(text).toMatch(/login --local\n[^]*If the state is lost, run: .* recover/);
+    }
+  });
+
+  test("the data of a removed stack is erased through an empty one", async () => {
+    backendHas([], NO_STACK);
+    const { failure } = await run("destroy", "--erase");
+    expect(messageWithRemedy(failure)).toMatch(/repeat this command: .*pulumi .*stack init/);
+  });
+
+  test.each<[string, () => void]>([
+    ...CASES,
+    ["a backend that fails", () => writeFileSync(place("before"), failing("503"))],
+    ["no Pulumi", () => void (process.env["PATH"] = "/nowhere")],
+  ])("with %s, validate works", async (_, prepare) => {
+    prepare();
+    const { code, out } = await run("validate", "--no-flake");
+    expect([code, out]).toEqual([0, expect.stringContaining("prod.yaml: 0 hypervisors")]);
+  });
+
+  test("a missing passphrase names its file", async () => {
+    backendHas(["prod"], "passphrase must be set with PULUMI_CONFIG_PASSPHRASE");
+    expect(messageWithRemedy((await run("status")).failure)).toContain("pulumi-microvm/passphrase");
+  });
+});
+
+describe("an empty state beside VMs of its name", () => {
+  const host = (name: string, op: string): object =>
+    step("Hypervisor", name, { op, old: op === "create" ? null : {}, new: { host: name } });
+
+  function hostsHave(vms: string[]): void {
+    const notice = JSON.stringify({ kind: "takeover", urn: urnOf("Hypervisor", "hv1"), vms });
+    const script = `case $1 in
+      preview) echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
+      up) cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
+    esac`;
+    writeFileSync(place("before"), script);
+  }
+
+  const isRefusedByProvider = (): boolean =>
+    readFileSync(place("confirmed"), "utf8").includes('"refusesTakeover":true');
+
+  beforeEach(() => {
+    hostsHave(["kc1", "kw1"]);
+    pulumiPreviews([host("hv1", "create"), END]);
+  });
+
+  test.each([
+    ["up", "no terminal to ask"],
+    ["up --yes", "kc1, kw1; --yes does not take them over"],
+    ["apply", "no terminal to ask"],
+  ])("%s changes nothing, and its remedy works", async (line, words) => {
+    const { failure } = await run(...line.split(" "));
+    expect(failure).toMatchObject({ exitCode: 2, message: expect.stringContaining(words) });
+    expect(messageWithRemedy(failure)).toMatch(
+      /log in to that backend.*\n.* up --take-over\n.* recover$/,
+    );
+    expect(ups()).toEqual([]);
+    expect((await run("up", "--take-over", "--yes")).code).toBe(0);
+    expect(isRefusedByProvider()).toBe(false);
+  });
+
+  test.each([
+    ["up", "y", 4],
+    ["up", "prod", 0],
+    ["apply", "y", 4],
+    ["apply", "prod", 0],
+  ])("%s with the answer %s ends with %i", async (command, answer, code) => {
+    process.stdin.isTTY = true;
+    mockQuestion.mockReset().mockResolvedValueOnce(answer).mockResolvedValue("y");
+    expect((await run(command)).code).toBe(code);
+    expect(ups().map(isRefusedByProvider)).toEqual(code === 0 ? [false] : []);
+  });
+
+  test("a first up may not take over VMs that its plan has not seen", async () => {
+    hostsHave([]);
+    expect((await run("up", "--yes")).code).toBe(0);
+    expect(isRefusedByProvider()).toBe(true);
+  });
+
+  test("a forgotten host returns to its state without a further question", async () => {
+    pulumiPreviews([host("hv1", "create"), host("hv2", "same"), END]);
+    expect((await run("up", "--yes")).code).toBe(0);
+    expect(isRefusedByProvider()).toBe(false);
+  });
+});

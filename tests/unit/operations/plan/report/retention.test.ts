@@ -1,0 +1,71 @@
+/** How previews and `status` show new claims and released volumes. */
+import { renderFullPlanReport } from "../../../../../operations/plan/report/comment";
+import { tabulateStack } from "../../../../../operations/status/findings/observedStack";
+import { formatPlanSummary } from "../../../../../operations/plan/report/text";
+import { makeStdioTerminal } from "../../../../../operations/terminal/terminal";
+import type { ReleasedVolume } from "../../../../../operations/stack/releasedVolumes";
+import type { ResourceStatus } from "../../../../../operations/stack/stackObserver";
+import { END, build, refresh, step, urnOf } from "../eventLog";
+import { statusOf } from "../../status/statusOf";
+
+const TYPE = "VolumeRetention";
+const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
+const RUN = { stack: "prod", commit: "", jobUrl: "", command: "", hash: "", ignoresSecrets: false };
+
+test("a new claim is a line of the preview, but no drift and no other plan", () => {
+  const oldOutputs = { uncovered: [], ephemeral: [] };
+  const found = { uncovered: ["shop/data"], ephemeral: ["1"] };
+  const { model, hash } = build([
+    refresh(TYPE, "volumes", { oldOutputs, newOutputs: found }),
+    step(TYPE, "volumes", { oldOutputs: found, diff: { uncovered: "output" } }),
+    END,
+  ]);
+  expect(model.drift).toEqual([]);
+  expect(hash).toEqual(build([END]).hash);
+  for (const text of [formatPlanSummary(model, RUN, terminal), renderFullPlanReport(model, RUN)]) {
+    expect(text).toMatch(/the next up retains: `?shop\/data/);
+    expect(text).not.toMatch(/drift/i);
+  }
+});
+
+test("the removal of the key says that the volumes stay", () => {
+  const { model } = build([step(TYPE, "volumes", { op: "delete", new: null }), END]);
+  expect(model.deletions).toMatchObject([{ losesData: false }]);
+  expect(formatPlanSummary(model, RUN, terminal)).toContain("retained volumes stay");
+});
+
+describe("status", () => {
+  const statusWith = (condition: ResourceStatus["condition"]) => {
+    const names = { urn: urnOf(TYPE, "volumes"), type: `microvm:index:${TYPE}`, id: "production" };
+    const resource = { ...names, inputs: {}, outputs: {} };
+    const found = { observed: {}, condition, paths: ["uncovered"], reason: "", warnings: [] };
+    return statusOf(tabulateStack({ hosts: [], resources: [{ resource, ...found }] }));
+  };
+  const ago = (hours: number): string => new Date(Date.now() - hours * 3_600_000).toISOString();
+
+  test("has no finding for a new claim, but for volumes that it cannot read", () => {
+    expect([statusWith("drifted").isFine, statusWith("unread").isFine]).toEqual([true, false]);
+  });
+
+  test("lists each released volume, the commands, and what is not covered", () => {
+    const volume: ReleasedVolume = {
+      name: "pvc-1",
+      claim: "shop/data",
+      size: "10Gi",
+      created: ago(72),
+      since: ago(3),
+      state: "released",
+    };
+    const released = [volume, { ...volume, name: "pvc-2", state: "reserved" } as const];
+    const volumes = { released, uncovered: ["a/new"], unbound: ["a/pending"] };
+    const { text } = statusOf({ volumes });
+    expect(text).toMatch(/^RELEASED VOLUME +FORMER CLAIM +SIZE +AGE/m);
+    expect(text).toMatch(/^pvc-1 +shop\/data +10Gi +3 days +3 hours ago\npvc-2 .* reserved /m);
+    expect(text).toMatch(/reattach NAMESPACE\/CLAIM\n.*purge VOLUME\n.*a\/new\n.*a\/pending/);
+
+    const apps = { unready: [], claims: [], lostVolumes: ["pvc-1", "pvc-2"] };
+    const lost = statusOf({ volumes, apps }).text;
+    expect(lost).toMatch(/no worker has.*\n {2}pvc-1 {2}shop\/data\n.*\n.*purge/);
+    expect(lost).not.toContain("reattach");
+  });
+});

@@ -1,0 +1,53 @@
+/** Which losses of a plan its `up` may cause. */
+import { hasUnconfirmedLoss } from "../../../../operations/pulumi/confirmation";
+import { END, build, step, urnOf } from "../plan/eventLog";
+
+const lines = (...notices: object[]): string =>
+  notices.map((one) => JSON.stringify(one)).join("\n");
+const leaves = (name: string, onDelete: string): object =>
+  step("Volume", name, { op: "delete", old: { onDelete }, new: null });
+
+test("each deletion has the fate of its image, and the file that the refresh has found", () => {
+  const notices = lines({ kind: "image", urn: urnOf("Volume", "a"), identity: "1:2:3" });
+  const restart = step("MicroVm", "b", { new: { restart: "1" }, diff: { restart: "input" } });
+  const { confirmation } = build([leaves("a", "delete"), leaves("c", "retain"), restart, END], {
+    notices,
+  });
+  expect(confirmation).toMatchObject({ wipes: {}, erasures: {} });
+  expect(confirmation.removals).toEqual({
+    [urnOf("Volume", "a")]: { onDelete: "delete", image: "1:2:3" },
+    [urnOf("Volume", "c")]: { onDelete: "retain" },
+  });
+});
+
+test("only a volume that the plan shows as erased may be wiped", () => {
+  const wiped = (name: string): object =>
+    step("Volume", name, { new: { wipe: name }, diff: { wipe: "input" } });
+  const notices = lines(
+    { kind: "found", urn: urnOf("Volume", "a"), found: "erased" },
+    { kind: "found", urn: urnOf("Volume", "b"), found: "kept" },
+  );
+  const { confirmation } = build([wiped("a"), wiped("b"), END], { notices });
+  expect(confirmation.wipes).toEqual({ [urnOf("Volume", "a")]: "a" });
+});
+
+test("the basis has the reports of all sites, and what the plan creates", () => {
+  const notices = lines(
+    { kind: "basis", urn: "", sources: { one: "1" }, resources: ["recorded"] },
+    { kind: "basis", urn: "", sources: { two: "2" }, resources: ["recorded"] },
+    { kind: "basis", urn: "", fluxDeletions: ["claim"] },
+  );
+  const created = step("MicroVm", "a", { op: "create", old: null });
+  expect(build([created, END], { notices }).confirmation.basis).toEqual({
+    sources: { one: "1", two: "2" },
+    resources: ["recorded", urnOf("MicroVm", "a")],
+    fluxDeletions: ["claim"],
+  });
+});
+
+test("only the cause of a failure tells a refused loss", () => {
+  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "unconfirmed" }))).toBe(true);
+  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "input", what: "unconfirmed" }))).toBe(
+    false,
+  );
+});

@@ -1,0 +1,226 @@
+/** What `recover` plans for a claim. model.test.ts tries whole histories. */
+import type { ClaimFacts, OpenRecovery } from "../../../../operations/recover/claimFacts";
+import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
+import { describeClaimFate, describeUnusedData } from "../../../../operations/recover/claimText";
+import {
+  chooseClusterLine,
+  isOfReplacedCluster,
+} from "../../../../operations/backups/cluster/lines";
+import { refuseUnreadWorkers } from "../../../../operations/recover/refusals";
+import type { BackupReceipt, ClaimSnapshot } from "../../../../clients/k8up/receipts";
+import type { ClaimRecovery } from "../../../../contract/recovery";
+
+const claim = "shop/db";
+const dayOf = (day: number) => Date.UTC(2027, 0, day);
+const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
+/** The claim has got pvc-N on the day N. */
+const backup = (day: number, of: number, more: Partial<BackupReceipt> = {}): ClaimSnapshot => ({
+  id: `day-${day}`,
+  time: timeOf(day),
+  receipt: { claim: "db", result: "complete", volume: `pvc-${of}`, since: timeOf(of), ...more },
+});
+const backups = (...all: ClaimSnapshot[]) => ({ snapshots: new Map([[claim, all]]) });
+const volume = (data: "present" | "gone" | "unknown", day = 1, more = {}) => ({
+  volumes: [
+    { name: `pvc-${day}`, claim, data, node: "kw1", since: dayOf(day), isChosen: false, ...more },
+  ],
+});
+const onDisk = (day: number, more = {}) => ({
+  directories: [
+    { volume: `pvc-${day}`, vm: "kw1", node: "kw1", path: `/pvc-${day}`, isEmpty: false, ...more },
+  ],
+});
+const withoutReceipt = (day: number, files: number) => ({
+  ...backup(day, 1),
+  receipt: undefined,
+  content: { files, bytes: files },
+});
+const open = (state: OpenRecovery["state"], ...steps: ClaimRecovery[]) => ({
+  cluster: { state: "running" as const },
+  recovery: { state, since: dayOf(4), isClusterReplaced: true, steps },
+});
+
+const RESTORE = { claim, action: "restore", snapshot: "day-2", time: timeOf(2) } as const;
+const ADOPT = { claim, action: "adopt", volume: "pvc-1", node: "kw1", path: "/pvc-1" } as const;
+const MAYBE_A_COPY = { doubt: "maybe a copy", other: { snapshots: [{ id: "day-3" }] } };
+const CHOSEN = { isChosen: true };
+const NO_BACKUPS = { snapshots: new Map() };
+const YOUNG = { volumes: [], ...NO_BACKUPS };
+const UNNAMED = { volumes: [], ...backups(withoutReceipt(3, 5)) };
+const RESTORED = backups(backup(2, 1), backup(5, 4, { accepted: true }));
+const SPLIT = backups(backup(2, 1), backup(5, 4, { accepted: true }), backup(6, 1));
+
+const factsWith = (facts: Partial<ClaimFacts>): ClaimFacts => ({
+  ...volume("gone"),
+  ...backups(backup(2, 1), backup(3, 1)),
+  cluster: { state: "from backup", made: dayOf(2) },
+  stated: [claim],
+  opened: [],
+  unopened: [],
+  directories: [],
+  unreadVms: [],
+  recovery: undefined,
+  ...facts,
+});
+
+test.each<[string, Partial<ClaimFacts>, object]>([
+  ["is lost", {}, { action: "restore", snapshot: "day-3", lostVolume: "pvc-1" }],
+  ["has survived", volume("present"), { action: "keep", node: "kw1" }],
+  ["was not read", volume("unknown"), { action: "unchecked" }],
+  [
+    "has its directory on a renamed worker",
+    { ...volume("gone", 1, { doubt: "worker left" }), ...onDisk(1) },
+    ADOPT,
+  ],
+  ["has a copy of its directory elsewhere", onDisk(1), MAYBE_A_COPY],
+  ["has an emptied directory", { volumes: [], ...onDisk(1, { isEmpty: true }) }, MAYBE_A_COPY],
+  [
+    "has two directories",
+    { volumes: [], directories: [1, 1].flatMap((day) => onDisk(day).directories) },
+    MAYBE_A_COPY,
+  ],
+  ["has no backup", NO_BACKUPS, { action: "empty" }],
+  ["has unread backups", { ...NO_BACKUPS, unopened: ["shop"] }, { doubt: "backups not opened" }],
+  [
+    "has only a partial backup",
+    backups(backup(2, 1, { result: "incomplete" })),
+    { doubt: "no complete backup" },
+  ],
+  [
+    "has an empty backup of 0.10.0",
+    backups(withoutReceipt(2, 3), withoutReceipt(3, 0)),
+    { snapshot: "day-2" },
+  ],
+  [
+    "has backups of an empty successor",
+    backups(backup(2, 1), { ...backup(5, 4), content: { files: 0, bytes: 0 } }),
+    { snapshot: "day-2" },
+  ],
+  [
+    "was made anew, and has other data",
+    backups(backup(2, 1), backup(5, 4)),
+    { doubt: "two lines" },
+  ],
+  ["was restored since the cluster's backup", RESTORED, { snapshot: "day-5" }],
+  [
+    "has that restored volume on a disk",
+    { ...RESTORED, ...volume("present"), ...onDisk(4) },
+    { action: "adopt", volume: "pvc-4" },
+  ],
+  ["has lost only that one", { ...RESTORED, ...volume("present") }, { doubt: "newer volume lost" }],
+  [
+    "an abandoned cluster has backed up last",
+    { ...SPLIT, ...volume("gone", 4, CHOSEN) },
+    { snapshot: "day-5", other: { snapshots: [{ id: "day-6" }] } },
+  ],
+  [
+    "only that cluster has backed up since",
+    {
+      ...backups(backup(2, 1), backup(6, 1)),
+      ...volume("gone", 4, { ...CHOSEN, restoredFrom: "day-2" }),
+    },
+    { snapshot: "day-2" },
+  ],
+  [
+    "two clusters have backed up, and none knows",
+    { ...SPLIT, volumes: [] },
+    { doubt: "two lines" },
+  ],
+  ["is newer than the cluster's backup, and lost", { volumes: [] }, { action: "restore" }],
+  ["is newer than that, and on a disk", { volumes: [], ...onDisk(1) }, ADOPT],
+  [
+    "is newer than that, beside a stopped worker",
+    { volumes: [], unreadVms: ["kw1"] },
+    { doubt: "disk not read" },
+  ],
+  ["is newer than all backups", YOUNG, { action: "new" }],
+  ["is as new, beside a directory", { ...YOUNG, ...onDisk(7) }, { doubt: "maybe on a disk" }],
+  [
+    "is as new, beside that of another namespace",
+    { ...YOUNG, ...onDisk(7, { pod: "wiki/web" }) },
+    { action: "new" },
+  ],
+  [
+    "a worker may have, under an unknown name",
+    { ...UNNAMED, ...onDisk(7) },
+    { doubt: "maybe on a disk" },
+  ],
+  ["no worker has", UNNAMED, { action: "restore" }],
+  [
+    "was deleted before the cluster's backup",
+    { volumes: [], stated: [], ...backups(backup(1, 1)) },
+    { action: "deleted" },
+  ],
+  [
+    "has got an empty volume in an interrupted run",
+    { ...open("continued", RESTORE), ...volume("present", 5) },
+    RESTORE,
+  ],
+  [
+    "that run has restored",
+    { ...open("continued", RESTORE), ...volume("present", 5, CHOSEN) },
+    { action: "keep" },
+  ],
+  ["is lost again", open("continued", { ...RESTORE, lostVolume: "pvc-0" }), { snapshot: "day-3" }],
+  [
+    "an abandoned recovery has left empty",
+    { ...open("outdated", RESTORE), ...volume("present", 5) },
+    { doubt: "two lines" },
+  ],
+])("a claim that %s", (_, facts, expected) => {
+  expect(planClaimsForRecovery(factsWith(facts))).toMatchObject([expected]);
+});
+
+function textOf(changes: Partial<ClaimFacts>) {
+  const facts = factsWith(changes);
+  const claims = planClaimsForRecovery(facts);
+  const rows = claims.map((one) => describeClaimFate(one, facts));
+  return [...rows, ...describeUnusedData(claims, facts)].join("\n");
+}
+
+test("a late repeat names the directory that it no longer adopts, and no backup", () => {
+  const text = textOf({ ...open("outdated", ADOPT), ...volume("present", 5), ...onDisk(1) });
+  expect(text).toContain("reattach pvc-1 --claim shop/db");
+  expect(text).not.toContain("claims restore");
+});
+
+test("a claim starts empty only if each disk was read, and has nothing of it", () => {
+  expect(textOf(NO_BACKUPS)).toContain("starts empty");
+  expect(textOf({ ...NO_BACKUPS, unreadVms: ["kw1"] })).not.toContain("starts empty");
+  expect(textOf({ ...NO_BACKUPS, ...onDisk(7) })).not.toContain("starts empty");
+});
+
+test("a claim that Git may have deleted gets no promise", () => {
+  expect(textOf({})).toMatch(/^from the backup/);
+  expect(textOf({ stated: [] })).toContain("if a chart or an app still has it");
+});
+
+test.each([
+  ["before the restore", "20270103", "uid", false],
+  ["after it, by the old cluster", "20270106", "uid", true],
+  ["after it, by the restored one", "20270106", `uid.${dayOf(4) / 1000}`, false],
+  ["by an unrelated cluster", "20270106", "other", false],
+  ["that a host of the site has too", "20270107", "uid", false],
+])("a backup of the cluster %s", (_, day, identity, isPassedOver) => {
+  const others = [
+    { name: "20270105T000000Z", identity: `uid.${dayOf(4) / 1000}` },
+    { name: "20270107T000000Z" },
+  ];
+  expect(isOfReplacedCluster({ name: `${day}T000000Z`, identity }, others)).toBe(isPassedOver);
+});
+
+test("the user chooses if the replaced cluster has long outlived the restored one", () => {
+  const trial = { name: "20270105T000000Z", identity: `uid.${dayOf(4) / 1000}` };
+  const after = (name: string) => chooseClusterLine([{ name, identity: "uid" }, trial]);
+  expect(after("20270106T000000Z")).toMatchObject({
+    own: [trial],
+    remark: expect.stringContaining("--backup"),
+  });
+  expect(() => after("20270301T000000Z")).toThrow("two clusters");
+});
+
+test("a stopped worker that may have a claim's directory is refused", () => {
+  const facts = factsWith({ volumes: [], unreadVms: ["kw1"] });
+  const survey = { members: [{ name: "kw1", host: "hv1" }] };
+  expect(() => refuseUnreadWorkers(survey, facts, planClaimsForRecovery(facts))).toThrow("kw1 may");
+});

@@ -1,0 +1,352 @@
+/** The list of findings: worse never looks better, and each cause is said once. */
+import fc from "fast-check";
+import { listFaultsWithDrift } from "../../../../operations/plan/driftFindings";
+import { listStackFindings } from "../../../../operations/status/findings/list";
+import { NOTHING_OBSERVED } from "../../../../operations/status/findings/observedStack";
+import type { ObservedStack } from "../../../../operations/status/findings/observedStack";
+import type { BackupCheckFault } from "../../../../clients/k8up/dailyCheck";
+import { hoursAgo } from "../../clients/k8up/objects";
+import { statusOf } from "./statusOf";
+import { documented } from "../../../troubleshooting";
+
+const GIB = 1024 * 1024;
+const OK = { condition: "ok" as const, drifted: [], reason: "" };
+const PLACES = { kc1: "hv1", kw1: "hv1", kw2: "hv2" };
+
+const backupOf = (hours: number, bytes = 1) => ({
+  name: `${hoursAgo(hours).replace(/[-:]|\.\d+/g, "")}.tar.gz.age`,
+  bytes,
+  hosts: ["hv2"],
+});
+
+const diskWith = (usedGiB: number, freeGiB: number, unwrittenGiB: number) => ({
+  host: "hv3",
+  space: { mountPoint: "/data", usedKiB: usedGiB * GIB, freeKiB: freeGiB * GIB },
+  unwrittenKiB: unwrittenGiB * GIB,
+});
+
+function healthyStack(): ObservedStack {
+  const host = { reason: "", remedy: "", rebootRequired: false, failedChecks: [], room: undefined };
+  const vm = { address: "", vcpu: 1, memoryMiB: 1, diskMiB: 1, running: true, stale: false };
+  const member = { ...OK, k0sVersion: "", state: "ready" };
+  const local = { size: "1Gi", storage: "local", copy: "no", data: "present" } as const;
+  return {
+    ...structuredClone(NOTHING_OBSERVED),
+    hypervisors: ["hv1", "hv2", "hv3"].map((name) => ({ ...host, name, state: "ok" })),
+    vms: Object.entries(PLACES).map(([name, hypervisor]) => ({ ...OK, ...vm, name, hypervisor })),
+    members: Object.keys(PLACES).map((name) => ({
+      ...member,
+      name,
+      role: name === "kc1" ? "controller" : "worker",
+    })),
+    disks: [diskWith(10, 90, 50)],
+    clusterBackups: { backups: [backupOf(3)], unread: {} },
+    backupDuty: { schedule: "daily", since: 0, members: {} },
+    apps: {
+      unready: [],
+      claims: [{ ...local, claim: "shop/data", place: "kw1", lostWith: ["hv1"] }],
+      dailyCheck: {
+        job: { created: hoursAgo(900), schedule: "17 5 * * *" },
+        result: { time: hoursAgo(2), isUrlCalled: true, faults: [] },
+        upkeep: { created: hoursAgo(900), schedule: "*/5 * * * *", lastSuccess: hoursAgo(0) },
+      },
+      backups: {
+        claims: { "shop/data": { state: "scheduled", newest: hoursAgo(3) } },
+        failed: [],
+        failedPrunes: [],
+        causes: {},
+        unfinished: [],
+        outdated: [],
+        restoring: [],
+        withFormerSnapshots: [],
+      },
+    },
+  };
+}
+
+const set = (target: object | undefined, values: object): object =>
+  Object.assign(target ?? {}, values);
+
+/** As the provider observes it. Only hv1 has a controller. */
+function killHost(stack: ObservedStack, host: string): void {
+  const reason = `${host}: no route`;
+  const unread = { condition: "unread", reason };
+  set(
+    stack.hypervisors.find(({ name }) => name === host),
+    { state: "unreachable", reason },
+  );
+  set(stack.clusterBackups?.unread, { [host]: "unreachable" });
+  for (const vm of stack.vms.filter(({ hypervisor }) => hypervisor === host)) {
+    set(vm, { ...unread, running: null });
+    set(
+      stack.members.find(({ name }) => name === vm.name),
+      { ...unread, state: "unknown" },
+    );
+  }
+  if (host !== "hv1") return;
+  const noApi = { condition: "unread" as const, reason: `no controller answers: ${reason}` };
+  for (const member of stack.members) set(member, { ...noApi, state: "unknown" });
+  stack.others.push({ ...OK, ...noApi, resource: "Seed cilium", hypervisor: "" });
+  stack.apps = { unready: [], claims: [], unread: "no member is ready", isSkipped: true };
+}
+
+interface Harm {
+  /** What the screen says of it. */
+  says: RegExp;
+  severity?: "warning" | "note";
+  /** The harms after which it cannot be observed. */
+  needsNone?: string[];
+  add(stack: ObservedStack): unknown;
+}
+
+const IN_API = ["hv1 dead"];
+const foundByCheck = (fault: BackupCheckFault): Harm => ({
+  says: new RegExp(fault.cause),
+  needsNone: IN_API,
+  add: ({ apps }) => apps?.dailyCheck?.result?.faults.push(fault),
+});
+
+const HARMS: Record<string, Harm> = {
+  "hv1 dead": { says: /hv1: no route/, add: (stack) => killHost(stack, "hv1") },
+  "hv2 dead": { says: /hv2: no route/, add: (stack) => killHost(stack, "hv2") },
+  "open recovery": {
+    says: /A recovery has not ended/,
+    add: (stack) => set(stack, { isInRecovery: true }),
+  },
+  "disk full": { says: /99% full/, add: ({ disks }) => disks?.push(diskWith(99, 1, 0)) },
+  "disk unread": {
+    says: /free space .* not read/,
+    add: ({ disks }) => disks?.push({ host: "hv3", unwrittenKiB: 0 }),
+  },
+  "old backup": {
+    says: /The newest .* is of 2020-01-01/,
+    add: ({ clusterBackups }) =>
+      set(clusterBackups, { backups: [{ ...backupOf(0), name: "20200101T000000Z.tar.gz.age" }] }),
+  },
+  "backups unread": {
+    says: /Not read: the backups on hv3/,
+    add: ({ clusterBackups }) => set(clusterBackups?.unread, { hv3: "I/O error" }),
+  },
+  certificates: {
+    says: /expire tomorrow/,
+    add: ({ reports }) => reports.push({ resource: "c", text: "expire tomorrow", isFault: true }),
+  },
+  move: {
+    says: /move of kw2 has not ended. It is down/,
+    needsNone: ["hv2 dead"],
+    add: ({ vms }) => set(vms[2], { isMoving: true, running: false }),
+  },
+  "data gone": {
+    says: /data of 1 claim is gone/,
+    needsNone: [...IN_API, "claims unread"],
+    add: ({ apps }) => set(apps?.claims[0], { data: "gone" }),
+  },
+  "backup failed": {
+    says: /backup in shop has failed/,
+    needsNone: IN_API,
+    add: ({ apps }) => apps?.backups?.failed.push("shop"),
+  },
+  "backup overdue": {
+    says: /blog\/db is overdue/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.backups?.claims, { "blog/db": { state: "overdue" } }),
+  },
+  "changed pack": foundByCheck({ kind: "damaged", cause: "pack 5f1c contains 2 errors" }),
+  "wrong keys": foundByCheck({ kind: "store", cause: "the signature does not match" }),
+  "not in the store": foundByCheck({ kind: "claim", claim: "wiki/db", cause: "has none" }),
+  "second cluster": foundByCheck({ kind: "writer", cause: "its last backup is of Friday" }),
+  "second writer": {
+    says: /another volume as shop\/data/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.backups?.claims["shop/data"], { foreign: hoursAgo(1) }),
+  },
+  "stray directory": {
+    says: /kw1: \/var\/pvc-1, 2MiB, last write 2027-01-01 00:00/,
+    severity: "warning",
+    needsNone: IN_API,
+    add: ({ apps }) => {
+      const found = { vm: "kw1", path: "/var/pvc-1", sizeKiB: 2048, lastWrite: "2027-01-01" };
+      set(apps, { strayDirectories: [found] });
+    },
+  },
+  wiped: foundByCheck({ kind: "wiped", cause: "s3:nas/prod" }),
+  "foreign node down": foundByCheck({ kind: "member", member: "pi", cause: "is down since" }),
+  "upload failed": {
+    says: /quota exceeded/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck, { upload: { fault: "quota exceeded" } }),
+  },
+  "check stopped": {
+    says: /No check of the backups has ended/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck?.result, { time: hoursAgo(31) }),
+  },
+  "upkeep stopped": {
+    says: /The upkeep of the backups fails/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps?.dailyCheck?.upkeep, { lastSuccess: hoursAgo(7) }),
+  },
+  "claims unread": {
+    says: /timed out/,
+    needsNone: IN_API,
+    add: ({ apps }) => set(apps, { claims: [], unread: "timed out" }),
+  },
+  "Services unread": {
+    says: /Not read: the Services/,
+    needsNone: IN_API,
+    add: (stack) => set(stack, { servicesUnread: "forbidden" }),
+  },
+  reboot: {
+    says: /hv3 needs a reboot/,
+    severity: "warning",
+    add: ({ hypervisors }) => set(hypervisors[2], { rebootRequired: true }),
+  },
+  "app unready": {
+    says: /web: 0 of 1/,
+    severity: "note",
+    needsNone: IN_API,
+    add: ({ apps }) =>
+      apps?.unready.push({ workload: "web", namespace: "a", state: "0 of 1", cause: "" }),
+  },
+};
+
+const failsDrift = (stack: ObservedStack): boolean =>
+  listFaultsWithDrift(listStackFindings(stack, Date.now()), { drift: [], isWhole: true }).length >
+  0;
+
+test("a healthy stack has no finding", () => {
+  expect(statusOf(healthyStack())).toMatchObject({ findings: [], isFine: true });
+  expect(statusOf(healthyStack()).text).toContain("Daily check of the backups: good, 2h ago.");
+});
+
+test.each(Object.entries(HARMS))("%s is one finding, and the last line counts it", (_, harm) => {
+  const { severity = "fault" } = harm;
+  const stack = healthyStack();
+  harm.add(stack);
+  const { findings, isFine, text } = statusOf(stack);
+  expect(findings).toMatchObject([{ severity, cause: expect.stringMatching(harm.says) }]);
+  expect([isFine, failsDrift(stack)]).toEqual([severity === "note", severity === "fault"]);
+  expect(text.split("\n").at(-1)).toContain(`1 ${severity}: `);
+});
+
+test.each([
+  ["data gone", documented("lost data")],
+  ["backup failed", documented("failed backup")],
+  ["backup overdue", documented("overdue backup")],
+  ["check stopped", documented("silent check")],
+  ["move", documented("unfinished move")],
+])("%s has the message that the manual quotes", (name, message) => {
+  const stack = healthyStack();
+  HARMS[name]?.add(stack);
+  expect(statusOf(stack).text).toMatch(message);
+});
+
+test("a further harm never improves the verdict, and hides no cause that can be observed", () => {
+  const property = fc.property(fc.shuffledSubarray(Object.entries(HARMS)), (harms) => {
+    const stack = healthyStack();
+    let worst = 0;
+    for (const [index, [, harm]] of harms.entries()) {
+      harm.add(stack);
+      const { findings, isFine, text } = statusOf(stack);
+      const verdict = Number(findings.length > 0) + Number(!isFine) + Number(failsDrift(stack));
+      expect(verdict).toBeGreaterThanOrEqual(worst);
+      worst = verdict;
+      const done = new Map(harms.slice(0, index + 1));
+      for (const { says, needsNone = [] } of done.values()) {
+        if (!needsNone.some((name) => done.has(name))) expect(text.split(says)).toHaveLength(2);
+      }
+    }
+  });
+  fc.assert(property);
+});
+
+test.each([
+  ["a recovery is open", {}, /recover$/],
+  [
+    "old VMs run",
+    { returnedHosts: [{ host: "hv3", what: "", remedy: "pulumi-microvm ssh" }] },
+    /ssh$/,
+  ],
+])("while %s, one command is advised", (_, more, command) => {
+  const stack = { ...healthyStack(), ...more };
+  for (const name of ["open recovery", "data gone", "backup overdue", "move"])
+    HARMS[name]?.add(stack);
+  expect(statusOf(stack).text.match(/pulumi-microvm .*/g)).toEqual([
+    expect.stringMatching(command),
+  ]);
+});
+
+test("a member that the check has missed counts as it is now", () => {
+  const stack = healthyStack();
+  set(stack.members[2], { hostName: "worker-2" });
+  foundByCheck({ kind: "member", member: "worker-2", cause: "down" }).add(stack);
+  expect(statusOf(stack).findings).toEqual([]);
+  killHost(stack, "hv2");
+  expect(statusOf(stack).findings).toMatchObject([{ object: "hv2" }]);
+});
+
+test("a stopped timer is one finding for the hosts and the store", () => {
+  const stack = healthyStack();
+  foundByCheck({ kind: "cluster", cause: "too old" }).add(stack);
+  // An upload from a clock that was ahead has mended nothing.
+  set(stack.apps?.dailyCheck, { upload: { time: hoursAgo(-99), fault: "" } });
+  expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("too old") }]);
+  set(stack.clusterBackups, { backups: [backupOf(99)] });
+  expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("overdue") }]);
+});
+
+test.each([
+  [1, [], "note"],
+  [1, [backupOf(999)], "note"],
+  [31, [], "fault"],
+])("an old cluster, %i hours after its backups were set up (%#)", (hours, backups, severity) => {
+  const stack = healthyStack();
+  set(stack.clusterBackups, { backups });
+  set(stack.apps?.dailyCheck?.job, { created: hoursAgo(hours) });
+  expect(statusOf(stack).findings).toMatchObject([{ severity }]);
+});
+
+test("the dead host of the only controller names what follows, and the backup that is left", () => {
+  const stack = healthyStack();
+  killHost(stack, "hv1");
+  expect(statusOf(stack).text).toMatch(/kc1, kw1.\n.*needs this host.*\n.*backup .* on hv2 is of/);
+  set(stack.clusterBackups, { backups: [] });
+  expect(statusOf(stack).text).toMatch(/No other host has a backup[^]*\n1 fault: hv1$/);
+});
+
+test.each(["forget", "hostKey"] as const)(
+  "after the edit of %s, only the command is left",
+  (key) => {
+    const stack = { ...healthyStack(), pendingHostEdits: { hv2: key } };
+    killHost(stack, "hv2");
+    expect(statusOf(stack).findings[0]?.remedy).toMatch(/^The site has [^]* recover/);
+  },
+);
+
+test.each([
+  ["a thin pool with room", 50, 50, 500, true],
+  ["a thin pool that fills up", 850, 150, 500, false],
+  ["a crowded disk that has room for all images", 480, 20, 2, true],
+  ["a crowded disk with full images", 496, 4, 0, false],
+  ["a small and empty disk", 0.01, 0.05, 0.06, true],
+])("%s", (_, used, free, unwritten, isFine) => {
+  expect(statusOf({ disks: [diskWith(used, free, unwritten)] }).isFine).toBe(isFine);
+});
+
+test.each([
+  ["daily", "of yesterday", [backupOf(29)], 999, []],
+  ["daily", "that has missed a day", [backupOf(31)], 1, ["fault"]],
+  ["hourly", "of this morning", [backupOf(4)], 999, ["fault"]],
+  ["weekly", "of six days", [backupOf(144)], 999, []],
+  ["daily", "that a new cluster lacks", [], 1, ["note"]],
+  ["daily", "that was never made", [], 999, ["fault"]],
+  ["daily", "without a byte", [backupOf(99), backupOf(1, 0)], 999, ["fault"]],
+  ["daily", "of the future", [backupOf(99), backupOf(-9999)], 999, ["fault"]],
+  [undefined, "of last year", [backupOf(9999)], 9999, []],
+] as const)("the schedule %s, and a backup %s", (schedule, _, backups, hours, expected) => {
+  const { findings } = statusOf({
+    clusterBackups: { backups: [...backups], unread: {} },
+    backupDuty: schedule && { schedule, since: Date.parse(hoursAgo(hours)), members: {} },
+  });
+  expect(findings.map(({ severity }) => severity)).toEqual(expected);
+});

@@ -1,0 +1,165 @@
+/** What `status` says of apps, claims and backups. */
+import { withObservedBackups } from "../../../../operations/stack/hostLoss/losses";
+import type { HostLoss } from "../../../../operations/stack/hostLoss/losses";
+import type { ObservedStack, VmStatus } from "../../../../operations/status/findings/observedStack";
+import type { ClaimStatus } from "../../../../clients/apps/claims";
+import type { AppsStatus } from "../../../../provider/survey/apps";
+import { statusOf } from "./statusOf";
+
+const LOCAL: ClaimStatus = {
+  claim: "gitea/gitea-shared-storage",
+  size: "10Gi",
+  storage: "local",
+  place: "kw1",
+  copy: "no",
+  lostWith: ["hv1"],
+  data: "present",
+};
+const GONE: ClaimStatus = {
+  ...LOCAL,
+  data: "gone",
+  loss: { node: "kw1", cause: "directory missing" },
+};
+const ON_CEPH: ClaimStatus = {
+  ...LOCAL,
+  claim: "shop/data",
+  storage: "ceph",
+  place: "ceph-blockpool",
+  copy: "yes",
+  lostWith: [],
+  data: "unknown",
+};
+
+const loss = (hypervisor: string): HostLoss => ({
+  hypervisor,
+  quorum: "kept",
+  endpoint: "kept",
+  gitea: "lost",
+  backup: "none",
+  cephZones: { remaining: 2, all: 3 },
+  workerMemoryMiB: { remaining: 1, all: 3 },
+  services: { addresses: "kept", names: [] },
+});
+
+const textOf = (apps: Partial<AppsStatus>, more: Partial<ObservedStack> = {}): string =>
+  statusOf({ apps: { unready: [], claims: [], ...apps }, ...more }, 80).text;
+
+test("claims and losses are tables at 80 columns", () => {
+  expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
+    "Claims:",
+    "CLAIM                       SIZE  DATA                 SECOND HOST  BACKUP",
+    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy      none",
+    "shop/data                   10Gi  pool ceph-blockpool  has a copy   none",
+    expect.stringContaining("No backup of these claims is known"),
+    expect.stringContaining("backups.md"),
+    "",
+    "What would happen if a hypervisor failed:",
+    "IF DOWN  QUORUM  API   GITEA  BACKUP     CEPH ZONES   WORKER MEMORY  SERVICES",
+    "hv1      kept    kept  lost   none made  2 of 3 left  33% left       kept",
+    "",
+    "hv1 has the only copy of 1 claim: gitea/gitea-shared-storage",
+    "",
+    "Everything is as recorded.",
+  ]);
+});
+
+test("all is not well with a failing app, or with apps that were not read", () => {
+  const app = { workload: "Deployment a/b", namespace: "a", state: "0 of 1", cause: "no node" };
+  expect(textOf({ unready: [app] })).toMatch(
+    /^note Deployment a\/b: 0 of 1\n {2}no node\n\nNo faults, but 1 note: Deployment a\/b$/,
+  );
+  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the apps.*\n +no route/);
+});
+
+test("nothing is called left over while the stack differs from its site file", () => {
+  const orphans = [{ host: "hv1", kind: "VM", name: "added", text: "a running VM" }];
+  const text = textOf(
+    {},
+    { orphans, unfinished: [{ object: "site", what: "It differs.", remedy: "" }] },
+  );
+  expect(text).toContain("the next up may take them over");
+  expect(text).not.toContain("purge");
+  expect(textOf({}, { orphans, withoutSiteFile: true })).toMatch(/First take over .* up\n.*purge/);
+});
+
+test.each<[string, Partial<AppsStatus>, boolean]>([
+  ["claims elsewhere", { claims: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
+  ["a claim of that VM", { claims: [LOCAL] }, false],
+  ["a claim of a former worker", { claims: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
+  ["a pool that lacks copies", { claims: [{ ...ON_CEPH, copy: "degraded" }] }, false],
+  ["a claim whose data is gone", { claims: [{ ...GONE, place: "kw2" }] }, false],
+  ["claims that were not read", { unread: "no route" }, false],
+])("a retained volume and %s", (_, apps, advisesPurge) => {
+  const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
+  const text = textOf(apps, { orphans });
+  expect(text.includes("purge")).toBe(advisesPurge);
+  expect(text.includes("Keep them")).toBe(!advisesPurge);
+});
+
+test.each<[string, ClaimStatus["data"], boolean]>([
+  ["hv2", "present", true],
+  ["hv2", "unknown", false],
+  ["hv2", "gone", false],
+  ["hv1", "present", false],
+])("an image on hv1 of a VM on %s, where the data is %s", (hypervisor, data, advisesPurge) => {
+  const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
+  const vm: VmStatus = {
+    name: "kw1",
+    hypervisor,
+    address: "",
+    vcpu: 1,
+    memoryMiB: 1,
+    diskMiB: 1,
+    running: true,
+    stale: false,
+    condition: "ok",
+    drifted: [],
+    reason: "",
+  };
+  const claims = [{ ...LOCAL, data, lostWith: [hypervisor] }];
+  const text = textOf({ claims }, { orphans, vms: [vm] });
+  expect(text.includes("purge")).toBe(advisesPurge);
+  expect(text).not.toContain("--erase");
+});
+
+test("a claim whose data is gone is named, and no host has its only copy", () => {
+  const text = textOf({ claims: [GONE, ON_CEPH] });
+  expect(text).toMatch(/^gitea\/gitea-shared-storage +10Gi +gone /m);
+  expect(text).toContain("is gone:\n  gitea/gitea-shared-storage: its directory is missing on kw1");
+  expect(text).not.toMatch(/only copy|Everything is as recorded|.{81}/);
+});
+
+test.each([
+  [[], [], ["none", "none"]],
+  [[], ["hv2"], ["unknown", "unknown"]],
+  [[["hv1"]], ["hv2"], ["lost", "kept"]],
+  [[["hv1"]], [], ["lost", "kept"]],
+  [[["hv1", "hv2"], ["hv1"]], [], ["older", "kept"]],
+  [[["hv1"], ["hv1", "hv2"]], [], ["kept", "kept"]],
+])("backups on %j, with %j unread, are %j", (places, silent, expected) => {
+  const backups = places.map((hosts, index) => ({ name: String(index), bytes: 1, hosts }));
+  const unread = Object.fromEntries(silent.map((host) => [host, "unreachable"]));
+  const promised = ["hv1", "hv2"].map((host) => ({ ...loss(host), backup: "copies" as const }));
+  const found = withObservedBackups(promised, { backups, unread });
+  expect(found.map(({ backup }) => backup)).toEqual(expected);
+});
+
+test.each([
+  ["ping", undefined, 3, "kept"],
+  ["store", undefined, 3, "lost"],
+  ["store", undefined, 1, "kept"],
+  ["cluster", undefined, 3, "lost"],
+  ["damaged", "cluster", 1, "lost"],
+  ["damaged", undefined, 1, "lost"],
+  ["damaged", "claims", 3, "kept"],
+] as const)(
+  "with %s (%s) on day %i, the upload of day 2 is %s",
+  (kind, repository, day, backup) => {
+    const seen = { backups: [{ name: "1", bytes: 1, hosts: ["hv1"] }], unread: {} };
+    const check = {
+      upload: { name: "1", time: "2027-01-02", fault: "" },
+      result: { time: `2027-01-0${day}`, isUrlCalled: false, faults: [{ kind, repository }] },
+    };
+    expect(withObservedBackups([loss("hv1")], seen, check)).toMatchObject([{ backup }]);
+  },
+);

@@ -1,0 +1,89 @@
+/** The reads of apps, claims and backups: one that fails hides no other, and none is per app. */
+import { readAppsStatus } from "../../../../provider/survey/apps";
+import type { AppsDepth } from "../../../../provider/survey/apps";
+import { openWorkerDisks } from "../../../../provider/resources/member/workerDisks";
+import { statusOf } from "../../operations/status/statusOf";
+import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../../clients/apps/objects";
+import { clusterWith, onNodes, pod, volume, workload } from "../../clients/apps/objects";
+import { run, schedule } from "../../clients/k8up/objects";
+
+jest.mock("../../../../provider/resources/member/workerDisks");
+
+const K8UP = "/apis/k8up.io/v1";
+
+/** Each app has lost its directory, and the last backup has failed. `broken`: a path, or `ssh`. */
+async function read(
+  { count = 1, broken = "none", hasPods = true, phase = "Bound" },
+  depth?: AppsDepth,
+) {
+  const names = Array.from({ length: count }, (_, index) => `app${index}`);
+  const waiting = (claimName: string) =>
+    pod(
+      claimName,
+      { phase: "Pending" },
+      { volumes: [{ name: "data", persistentVolumeClaim: { claimName } }] },
+    );
+  const { api, objects } = clusterWith({
+    [DEPLOYMENTS]: names.map((name) => workload(name)),
+    [PODS]: hasPods ? names.map(waiting) : [],
+    [VOLUMES]: names.map((name) =>
+      volume(
+        name,
+        {
+          ...onNodes("kw1"),
+          local: { path: name },
+          claimRef: { namespace: "shop", name, uid: name },
+        },
+        phase,
+      ),
+    ),
+    [`${K8UP}/schedules`]: ["shop", ...names].map((name) => schedule(name)),
+    [`${K8UP}/backups`]: [run(2, "Failed")],
+  });
+  api.before = ({ path }) => {
+    if (path.startsWith(broken)) throw new Error("forbidden");
+  };
+  const missing = new Map(broken === "ssh" ? [] : names.map((name) => [name, false]));
+  const findPaths = jest.fn(() => Promise.resolve(missing));
+  const members = { kw1: MEMBERS.kw1 };
+  jest
+    .mocked(openWorkerDisks)
+    .mockReturnValue({ members, nodes: NODES, closed: () => undefined, findPaths });
+  const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes: NODES }) };
+  const pool = { cluster: () => cluster, names: () => [], config: {} };
+  const { signal } = new AbortController();
+  const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
+  const faults = statusOf({ apps }).findings.filter(({ severity }) => severity === "fault");
+  const cost = { requests: api.requests.length, logins: findPaths.mock.calls.length };
+  return { faults: faults.map(({ object }) => object), cost, apps };
+}
+
+const DATA = "data of shop/app0";
+const BACKUP = "backups of shop";
+
+test.each([
+  ["none", [DATA, BACKUP]],
+  [PODS, ["the pods", DATA, BACKUP]],
+  [DEPLOYMENTS, ["the workloads", DATA, BACKUP]],
+  [VOLUMES, ["the claims", BACKUP]],
+  ["ssh", ["the claims on kw1", BACKUP]],
+  [`${K8UP}/schedules`, ["the schedules of K8up", DATA, BACKUP]],
+  [`${K8UP}/snapshots`, ["the snapshots of K8up", DATA, BACKUP]],
+  [`${K8UP}/prunes`, ["the prunes of K8up", DATA, BACKUP]],
+  [`${K8UP}/backups`, ["the backups of K8up", DATA]],
+])("if %s fails, the faults are %j", async (broken, expected) => {
+  expect((await read({ broken })).faults).toEqual(expected);
+});
+
+test("the logins and the requests do not grow with the apps", async () => {
+  expect((await read({ count: 50 })).cost).toEqual((await read({ count: 1 })).cost);
+});
+
+test("an up without changes logs in to a worker only if a pod waits for its claim", async () => {
+  expect((await read({ hasPods: false }, "suspects")).cost.logins).toBe(0);
+  expect((await read({}, "suspects")).faults).toEqual([DATA, BACKUP]);
+});
+
+test("a released volume without its directory is lost", async () => {
+  expect((await read({ phase: "Released" })).apps.lostVolumes).toEqual(["pvc-app0"]);
+});
