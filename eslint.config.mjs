@@ -1,4 +1,5 @@
 import { readdirSync } from "node:fs";
+import { dirname, relative } from "node:path";
 import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 
@@ -22,10 +23,47 @@ const WHOLE_SDK = "^@pulumi/pulumi$";
 const RAW_MESSAGES = "^@pulumi/pulumi/(log|errors)(/|$)";
 const up = (...names) => `^(\\.\\.?/)+(${names.join("|")})(/|$)`;
 
+/**
+ * Each folder of operations/, from top to bottom. It imports only from the folders after it, so no
+ * folders form a circle.
+ */
+const OPERATIONS = [
+  "recover",
+  "recover/cluster",
+  "copies",
+  "setup",
+  "setup/backups",
+  "setup/doctor",
+  "setup/workflows",
+  "setup/init/import",
+  "setup/init/gitops",
+  "setup/init",
+  "setup/init/inventory",
+  "deploy",
+  "backups/cluster",
+  "backups/claims",
+  "backups/volumes",
+  "erase",
+  "machines",
+  "images",
+  "forge",
+  "lock",
+  "plan/progress",
+  "plan/report",
+  "plan",
+  "status",
+  "status/findings",
+  "stack/typeCheck",
+  "stack",
+  "stack/hostLoss",
+  "pulumi",
+  "terminal",
+];
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
 const LAYERS = [
-  ["main", "plugin", "operations", "stackHosts", "stackObserver"],
-  ["protocol", "claims"],
+  ["main", "plugin"],
+  ["protocol"],
+  ["survey"],
   ["resources"],
   ["lifecycle"],
   ["rollout"],
@@ -52,7 +90,7 @@ const BUILDS_ON = {
 const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filter(
   (name) => !name.endsWith(".ts"),
 );
-const TOP = ["cli", "support", "tools", "lab", "bench", "tests", "index"];
+const TOP = ["cli", "operations", "support", "tools", "lab", "bench", "tests", "index"];
 const OUTSIDE = [...TOP, "components", "evaluation", "gitops", "site"];
 const NOT_IN_PROGRAM = `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`;
 
@@ -91,6 +129,26 @@ function resource(name) {
   const others = RESOURCES.filter((other) => !allowed.includes(other));
   return layer(`resources/${name}`, "resources", others);
 }
+
+/** The rules for one folder of operations/. They also hold for `import()`. */
+function operation(folder) {
+  const place = OPERATIONS.indexOf(folder);
+  if (place === -1) throw new Error(`add operations/${folder} to OPERATIONS in eslint.config.mjs`);
+  const higher = OPERATIONS.slice(0, place).map((other) => {
+    const path = relative(folder, other).replace(/^(?!\.)/, "./");
+    return `^${path.replaceAll(".", "\\.")}/[^/]+$`;
+  });
+  const forbidden = [...higher, up(...TOP), WHOLE_SDK].join("|");
+  const { files, rules } = boundary([`operations/${folder}/*.ts`], forbidden);
+  const selector = `ImportExpression[source.value=/${forbidden.replaceAll("/", "\\x2f")}/]`;
+  const lazy = { selector, message: "CONTRIBUTING.md says what imports what." };
+  return { files, rules: { ...rules, "no-restricted-syntax": ["error", ...PACKED, lazy] } };
+}
+const OPERATION_FOLDERS = new Set(
+  readdirSync(`${import.meta.dirname}/operations`, { recursive: true })
+    .filter((name) => name.endsWith(".ts"))
+    .map(dirname),
+);
 
 export default tseslint.config(
   { ignores: ["bin/", "node_modules/", ".site/", "templates/"] },
@@ -132,21 +190,22 @@ export default tseslint.config(
   boundary(["lab/**/*.ts"], "^(\\.\\./)+tools/"),
   boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
   boundary(
-    ["{cli,operations}/**/*.ts"],
-    `${up("support", "lab", "bench", "tests", "index")}|${WHOLE_SDK}`,
+    ["cli/**/*.ts"],
+    `${up("provider", "support", "tools", "lab", "bench", "tests", "index")}|${WHOLE_SDK}`,
   ),
   boundary(
     ["contract/**/*.ts"],
-    `^(?!\\.|zod$)|${up("site", "components", "provider", "cli", "support", "lab")}`,
+    `^(?!\\.|zod$)|${up(...TOP.filter((name) => name !== "index"), "site", "components", "provider")}`,
   ),
   boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],
-    `${up("components", "provider", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
+    `${up("components", "provider", "operations", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
     ["site/load.ts", "site/module/process.ts", "site/stack.ts"],
   ),
   { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },
+  ...[...OPERATION_FOLDERS].map(operation),
   {
     files: ["provider/protocol/**/*.ts"],
     rules: { "no-restricted-syntax": ["error", ...PACKED, ...UNESCAPED] },

@@ -15,8 +15,11 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 const live = new Set<string>();
 
 /** Runs the work with a directory that only this user can enter. */
-export async function withPrivateDirectory<T>(work: (path: string) => Promise<T>): Promise<T> {
-  const path = makePrivateDirectory(base());
+export async function withPrivateDirectory<T>(
+  work: (path: string) => Promise<T>,
+  parent = base(),
+): Promise<T> {
+  const path = makePrivateDirectory(parent);
   try {
     return await work(path);
   } finally {

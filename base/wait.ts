@@ -211,3 +211,20 @@ export async function endsInTime(wait: Promise<unknown>): Promise<boolean> {
     return false;
   }
 }
+
+/**
+ * Looks until the result is settled, and returns the last one. The deadline and a cancellation
+ * end the wait without an error, for a caller that reports what is still missing.
+ */
+export function pollUntilSettled<T>(
+  { deadline, signal, pauseMs }: Limits & { pauseMs: number },
+  look: () => Promise<T>,
+  isSettled: (result: T) => boolean,
+): Promise<T> {
+  let last: { result: T } | undefined;
+  return poll<T>({ signal, pauseMs }, async () => {
+    if (last === undefined || !signal.aborted) last = { result: await look() };
+    const isOver = signal.aborted || Date.now() >= deadline;
+    return isOver || isSettled(last.result) ? last.result : new PollAgain(TIMED_OUT);
+  });
+}

@@ -1,6 +1,7 @@
 /** The inputs of `Hypervisor` that say how long the stack and its data last. */
 import { sha256 } from "../base/hash";
 import { printable } from "../base/printable";
+import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../contract/copies";
 import type { Inputs } from "../contract/resources/hypervisor";
 import type { SiteModel, VmModel } from "../site/model";
 import { findDeleteProtection } from "../site/protection";
@@ -26,13 +27,13 @@ export function siteLifetime(
 
 /** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */
 export function copyLeaseFields(environment: NodeJS.ProcessEnv): LeaseFields {
-  const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
+  const { [COPY_HOLDER_ENV]: holder, [COPY_EXPIRES_ENV]: expires } = environment;
   return holder ? { leaseHolderSha256: sha256(holder), leaseExpires: expires } : {};
 }
 
 /** The lease for messages. The engine would read `<{%` as the start of a colour. */
 export function copyLeaseLabel(environment: NodeJS.ProcessEnv): string | undefined {
-  const { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires } = environment;
+  const { [COPY_HOLDER_ENV]: holder, [COPY_EXPIRES_ENV]: expires } = environment;
   if (!holder) return undefined;
   const name = JSON.stringify(holder.slice(0, HOLDER_LENGTH));
   const until = expires ? ` until ${expires}` : "";

@@ -15,6 +15,7 @@ const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   shellcheck: ["shellcheck"],
   e2fsprogs: ["mkfs.ext4", "mke2fs", "e2fsck", "e2label", "resize2fs", "debugfs"],
   git: ["git"],
+  jq: ["jq"],
   openssl: ["openssl"],
 };
 

@@ -6,7 +6,7 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { buildPreview } from "../operations/plan/build";
-import type { PulumiRunOutput } from "../operations/plan/build";
+import type { PulumiRunOutput } from "../operations/pulumi/engine";
 import { planComment } from "../operations/plan/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");

@@ -13,14 +13,14 @@ import { describeApps } from "../deploy/web";
 import { CopyStackBackend, Locked } from "../lock/backend";
 import { kubeconfigInState, saveKubeconfig } from "../machines/kubeconfig";
 import { resolveStack } from "../pulumi/selection";
-import { hostsConfig, readSiteModel, readWholeSite, siteFile } from "../stack/site";
+import { loadSiteModel, hostsConfig, readWholeSite, siteFile } from "../stack/site";
 import { parseStackExport } from "../stack/state";
-import type { StackFlags } from "../stack/state";
 import { formatStackFinding } from "../status/findingsText";
 import { CliError, EXIT, messageWithRemedy, failUsage } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { formatTable } from "../terminal/table";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { isFileWrittenByUs } from "../terminal/userFile";
 import { eraseHeldCopy } from "./erase";
@@ -39,7 +39,7 @@ export interface CopyFlags extends StackFlags {
 /** Leases a copy to `holder`, or renews its lease, and deploys the copy. */
 export async function copyUpCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
   const { directory, unlock = false } = flags;
-  const site = await siteFile(directory, flags.stack, undefined);
+  const site = await siteFile(flags);
   const { model } = readWholeSite(terminal, site, { isStrict: true });
   const { count, lifetimeSeconds } =
     model.copies ??
@@ -147,8 +147,8 @@ async function copiesOf({ leases }: Pick<CopyRun, "leases">, holder: string) {
 
 async function runUp({ leases, signal, terminal }: CopyRun, { stack, lease }: Held): Promise<void> {
   const { holder, expires } = lease;
-  const variables = { PULUMI_MICROVM_COPY_HOLDER: holder, PULUMI_MICROVM_COPY_EXPIRES: expires };
-  if (await leases.backend.deploy(stack, ["up"], signal, variables, terminal.screen)) return;
+  const options = { lease: { holder, expires }, screen: terminal.screen };
+  if (await leases.backend.deploy(stack, "up", signal, options)) return;
   throw new CliError(
     `${stack} did not come up; ${printableShellWord(holder)} keeps it until ${expires}`,
     EXIT.failed,
@@ -221,10 +221,9 @@ function withRun<T>(
   work: (run: CopyRun) => Promise<T>,
   model?: SiteModel,
 ): Promise<T> {
-  const { directory, stack } = flags;
   const read = async () => {
-    const site = model ?? readSiteModel(terminal, await siteFile(directory, stack, undefined));
-    return hostsConfig(directory, stack, site);
+    const site = model ?? (await loadSiteModel(terminal, flags));
+    return hostsConfig(flags, site);
   };
   let known: ReturnType<typeof read> | undefined;
   const config = () => (known ??= read());

@@ -21,9 +21,9 @@ import { shortList } from "../../contract/plural";
 import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
-import { readProjectName } from "../pulumi/runner";
+import { readProjectName } from "../pulumi/config";
 import { urnLabel } from "../pulumi/urn";
-import { StackHosts } from "../stack/stackHosts";
+import { withOpenHosts, StackHosts } from "../stack/stackHosts";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 import { findRemovalHosts } from "./hosts";
@@ -70,9 +70,9 @@ export async function eraseHeldCopy(
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
     const targets = (state.deployment.resources ?? []).filter(({ urn }) => isUserResourceUrn(urn));
-    const destroy = ["destroy", "--refresh=false", "--target-dependents"];
-    destroy.push(...targets.map(({ urn }) => `--target=${urn}`));
-    if (targets.length > 0 && !(await backend.deploy(stack, destroy, signal))) {
+    const args = ["--refresh=false", "--target-dependents"];
+    args.push(...targets.map(({ urn }) => `--target=${urn}`));
+    if (targets.length > 0 && !(await backend.deploy(stack, "destroy", signal, { args }))) {
       const remedy =
         "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
@@ -154,11 +154,8 @@ export async function withCopyHosts<T>(
 ): Promise<T> {
   const name = { stack, project: readProjectName(leases.backend.directory) };
   const prefix = urnPrefixForStack(name);
-  const hosts = new StackHosts({ config: await config(), resources: [], prefix }, signal);
-  hosts.pool.isChanging = true;
-  try {
-    return await work(hosts, name);
-  } finally {
-    hosts.close();
-  }
+  return withOpenHosts({ config: await config(), resources: [], prefix }, signal, (hosts) => {
+    hosts.pool.isChanging = true;
+    return work(hosts, name);
+  });
 }

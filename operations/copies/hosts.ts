@@ -6,18 +6,21 @@
  * removal runs on the main branch, which lacks hv3. It still visits hv3, with the address in the
  * state.
  *
- * A claim is the record with which a stack reserves its part of a host.
+ * A tenancy is the record with which a stack reserves its part of a host.
  */
 import { z } from "zod";
 import { hostNameNow } from "../../base/configSchema";
 import type { HostConfig, ProviderConfig } from "../../base/configSchema";
+import { isResource } from "../pulumi/resources";
+import type { RawProperties } from "../pulumi/resources";
 import { mergeConfigs, parseStackExport } from "../stack/state";
-
-const HYPERVISOR = "microvm:index:Hypervisor";
 
 const resource = z.object({
   type: z.string(),
-  inputs: z.record(z.string(), z.unknown()).default({}),
+  inputs: z
+    .record(z.string(), z.unknown())
+    .default({})
+    .transform((map): RawProperties<unknown> => map),
 });
 type Resource = z.infer<typeof resource>;
 
@@ -32,7 +35,7 @@ export interface HostVisits {
   config: ProviderConfig;
   /** The hosts that may have something of the stack. */
   hosts: string[];
-  /** Those of them that must answer. The others have at most a claim without VMs. */
+  /** Those of them that must answer. The others have at most a tenancy without VMs. */
   required: string[];
   /** The state says that the stack was created as a copy. */
   isCopy: boolean;
@@ -53,7 +56,7 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
   const { resources, pending_operations: pending } = exported.parse(JSON.parse(state)).deployment;
   const all = [...(resources ?? []), ...(pending ?? []).map((one) => one.resource)];
   const used = all
-    .filter((one) => one.type.startsWith("microvm:") && !isEmptyClaim(one))
+    .filter((one) => one.type.startsWith("microvm:") && !isEmptyTenancy(one))
     .flatMap(({ inputs: { host } }) =>
       typeof host === "string" ? hostNameNow(recorded, host) : [],
     );
@@ -66,18 +69,18 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
     config,
     hosts: currentNames(Object.keys(recorded.hosts)),
     required: currentNames(used),
-    isCopy: all.some(isClaimOfCopy),
+    isCopy: all.some(isTenancyOfCopy),
   };
 }
 
-/** Whether the resource claims a host for a copy, which proves that the stack is no lasting one. */
-const isClaimOfCopy = ({ type, inputs }: Resource): boolean =>
-  type === HYPERVISOR && inputs["copyOf"] !== undefined;
+/** Whether the resource reserves a host for a copy, which proves that the stack is no lasting one. */
+const isTenancyOfCopy = ({ type, inputs }: Resource): boolean =>
+  isResource({ type }, "Hypervisor") && inputs.copyOf !== undefined;
 
-/** Whether it is a copy's claim without VMs. Such a host has no data of it, and need not answer. */
-function isEmptyClaim(one: Resource): boolean {
+/** Whether it is a copy's tenancy without VMs. Such a host has no data of it, and need not answer. */
+function isEmptyTenancy(one: Resource): boolean {
   const { wants = [] } = one.inputs;
-  return isClaimOfCopy(one) && Array.isArray(wants) && wants.length === 0;
+  return isTenancyOfCopy(one) && Array.isArray(wants) && wants.length === 0;
 }
 
 /**

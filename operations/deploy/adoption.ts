@@ -9,15 +9,16 @@ import { shellWord } from "../../base/shell";
 import { parseUrn } from "../../base/urn";
 import { UNKNOWN_VALUE_MARKER } from "../../base/wire";
 import { ownCommand, pulumiCommand } from "../../contract/commands";
-import { ADOPT_OBJECTS_ENV, CHARTS_NOT_RENDERED } from "../../contract/components";
+import { CHARTS_NOT_RENDERED } from "../../contract/components";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { isJsonMap } from "../../contract/json";
 import { runPulumiUp } from "../pulumi/engine";
-import { parseEngineEvents } from "../pulumi/events";
+import type { RunSettings } from "../pulumi/engine";
+import { listPlannedSteps, parseEngineEvents } from "../pulumi/events";
 import { isUserKubernetesUrn, urnLabel } from "../pulumi/urn";
-import type { StackFlags } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 /** What the plan of the run has. */
@@ -33,27 +34,23 @@ interface AdoptingPlan {
 export async function withObjectAdoption(
   terminal: Terminal,
   run: StackFlags & { args: readonly string[] },
-  work: (check: (plan: AdoptingPlan) => void) => Promise<ExitCode>,
+  work: (settings: RunSettings, check: (plan: AdoptingPlan) => void) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   let plan: AdoptingPlan = { events: "", leftOut: [] };
-  process.env[ADOPT_OBJECTS_ENV] = "1";
-  const code = await work((made) => {
+  const code = await work({ adoptsObjects: true }, (made) => {
     refuseDeletionOfAdopted(made.events);
     plan = made;
-  }).finally(() => Reflect.deleteProperty(process.env, ADOPT_OBJECTS_ENV));
+  });
   if (code === EXIT.done) await resetProvider(terminal, run, plan);
   return code;
 }
-
-const listPlannedSteps = (events: string) =>
-  parseEngineEvents(events).flatMap((event) => event.resourcePreEvent?.metadata ?? []);
 
 /** Throws if a new resource may stand for the same object as one that the plan deletes. */
 function refuseDeletionOfAdopted(events: string): void {
   const objects = listPlannedSteps(events)
     .filter(({ urn }) => isUserKubernetesUrn(urn))
     .map(({ op, urn, old, new: wanted }) => {
-      const { kind, metadata } = (wanted ?? old)?.inputs ?? {};
+      const { kind, metadata }: Record<string, unknown> = (wanted ?? old)?.inputs ?? {};
       // A component, or an object whose name is secret or unknown, can be any object.
       const name = isJsonMap(metadata) ? metadata["name"] : undefined;
       const isKnown = typeof name === "string" && name !== UNKNOWN_VALUE_MARKER;

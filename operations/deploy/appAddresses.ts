@@ -1,7 +1,7 @@
 /** Asks the cluster whether the apps are ready, and their Services have their addresses. */
 import { z } from "zod";
 import { isUnanswered } from "../../base/errors";
-import { pause, within } from "../../base/wait";
+import { pollUntilSettled, retry, within } from "../../base/wait";
 import { findWaitingApps } from "../../clients/apps/changed";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import { findIdleServices } from "../../clients/apps/idle";
@@ -11,10 +11,11 @@ import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { parseLoadBalancer } from "../../clients/kube/services";
 import { openStackCluster } from "../stack/cluster";
-import { StackHosts } from "../stack/stackHosts";
+import { withOpenHosts } from "../stack/stackHosts";
 import { readStackState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { runInterruptibly } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 /** Flux looks at a dependency every 30 seconds. */
@@ -36,17 +37,16 @@ export interface AppFindings {
 /** Looks at the apps of `web` and at the changed ones. Rejects if the cluster is not read. */
 export async function inspectApps(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   web: Readonly<Record<string, string>>,
   changed: ChangedObjects,
   isApplying: boolean,
   known?: StackState,
 ): Promise<AppFindings> {
-  const state = known ?? (await readStackState(terminal, directory, stack));
+  const state = known ?? (await readStackState(terminal, flags));
   const deadline = Date.now() + (isApplying ? APPLY_SECONDS * 1000 : 0);
-  const look = async (signal: AbortSignal): Promise<AppFindings> => {
-    const hosts = new StackHosts(state, signal);
-    try {
+  const look = (signal: AbortSignal): Promise<AppFindings> =>
+    withOpenHosts(state, signal, async (hosts) => {
       const { context } = openStackCluster(terminal, hosts, state);
       const api = () => context.pool.cluster().objects(within(context, ANSWER_SECONDS));
       const unreachable = await awaitServiceAddresses(api, web, deadline, signal);
@@ -54,45 +54,37 @@ export async function inspectApps(
       const watched = changed === "unknown" ? changed : [...changed, ...services];
       const waiting = await awaitReadyApps(api, watched, deadline, signal);
       return { unreachable, waiting, idle: await findIdleServices(api(), Object.keys(web)) };
-    } finally {
-      hosts.close();
-    }
-  };
+    });
   return terminal.during("waiting for the apps", () =>
     runInterruptibly((signal) => repeatAfterErrors(() => look(signal), deadline, signal)),
   );
 }
 
 /** Repeats a failed read until `deadline`, because a commit can disturb the API for a moment. */
-export async function repeatAfterErrors<T>(
+export function repeatAfterErrors<T>(
   read: () => Promise<T>,
   deadline: number,
   signal: AbortSignal,
 ): Promise<T> {
-  for (let attempt = 1; ; attempt++) {
-    try {
-      return await read();
-    } catch (error) {
-      const isLast = signal.aborted || (attempt >= MIN_ATTEMPTS && Date.now() >= deadline);
-      if (isLast || !(error instanceof ApiFailure || isUnanswered(error))) throw error;
-    }
-    await pause(PAUSE_MS, signal);
-  }
+  let failures = 0;
+  const isTransient = (error: unknown): error is Error =>
+    (error instanceof ApiFailure || isUnanswered(error)) &&
+    (++failures < MIN_ATTEMPTS || Date.now() < deadline);
+  return retry({ signal, pauseMs: PAUSE_MS }, read, isTransient);
 }
 
 /** Looks until the apps are ready, at most until `deadline`. Returns what they still wait for. */
-export async function awaitReadyApps(
+export function awaitReadyApps(
   api: () => ObjectApi,
   changed: ChangedObjects,
   deadline: number,
   signal: AbortSignal,
 ): Promise<UnreadyWorkload[]> {
-  for (;;) {
-    const waiting = await findWaitingApps(api(), changed);
-    if (waiting.length === 0 || Date.now() >= deadline) return waiting;
-    await pause(READY_PAUSE_MS, signal);
-    if (signal.aborted) return waiting;
-  }
+  return pollUntilSettled(
+    { deadline, signal, pauseMs: READY_PAUSE_MS },
+    () => findWaitingApps(api(), changed),
+    (waiting) => waiting.length === 0,
+  );
 }
 
 /** Looks until each Service has its address or is refused one, at most until `deadline`. */
@@ -102,18 +94,17 @@ export async function awaitServiceAddresses(
   deadline: number,
   signal: AbortSignal,
 ): Promise<Map<string, string>> {
-  for (;;) {
-    const lacks = new Map<string, Lack>();
+  const look = async (): Promise<[string, Lack][]> => {
+    const lacks: [string, Lack][] = [];
     for (const [label, command] of Object.entries(web)) {
       const lack = await lackOf(api(), label, command);
-      if (lack !== undefined) lacks.set(label, lack);
+      if (lack !== undefined) lacks.push([label, lack]);
     }
-    const isSettled = [...lacks.values()].every(({ isFinal }) => isFinal);
-    if (isSettled || signal.aborted || Date.now() >= deadline) {
-      return new Map([...lacks].map(([label, { why }]) => [label, why]));
-    }
-    await pause(PAUSE_MS, signal);
-  }
+    return lacks;
+  };
+  const pace = { deadline, signal, pauseMs: PAUSE_MS };
+  const left = await pollUntilSettled(pace, look, (all) => all.every(([, one]) => one.isFinal));
+  return new Map(left.map(([label, { why }]) => [label, why]));
 }
 
 interface Lack {

@@ -5,12 +5,13 @@ import { findStackComment, mergedPullRequest } from "../forge/comments";
 import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/environment";
 import type { CommentMarker } from "../forge/marker";
 import { withJobLock } from "../lock/jobLock";
-import type { JobLockFlags, OnEngineStart } from "../lock/jobLock";
+import type { JobLockFlags } from "../lock/jobLock";
 import { diffReviewedPlan } from "../plan/hash";
 import type { PlanHash } from "../plan/hash";
 import { askToTakeOverVms, allowVmTakeover } from "../plan/takeover";
-import { watchState } from "../pulumi/runner";
+import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
+import { watchState } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
@@ -74,7 +75,7 @@ async function applyReviewed(
   terminal: Terminal,
   flags: ApplyFlags,
   args: readonly string[],
-  onStart: OnEngineStart | undefined,
+  onStart: OnPulumiStart | undefined,
 ): Promise<ExitCode> {
   const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);

@@ -7,21 +7,22 @@ import { hideSecretsInFindings } from "../plan/build";
 import { listFaultsWithDrift } from "../plan/driftFindings";
 import { planComment } from "../plan/report/comment";
 import { MAX_COMMENT_BYTES } from "../plan/report/cut";
+import { withoutRepeatedFindings } from "../plan/report/findings";
 import { formatPlanSummary } from "../plan/report/text";
 import { optionsForCommand } from "../pulumi/options";
 import { readRecordedState } from "../stack/state";
-import type { StackFlags } from "../stack/state";
 import type { StackFinding } from "../status/findings/finding";
 import { listStackFindings } from "../status/findings/list";
 import { NOTHING_OBSERVED } from "../status/findings/observedStack";
 import type { ObservedStack } from "../status/findings/observedStack";
-import { formatFindingsAndVerdict, withoutRepeatedFindings } from "../status/findingsText";
+import { formatFindingsAndVerdict } from "../status/findingsText";
 import { observeStack, withHostsLeftOut } from "../status/observe";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { printJson } from "../terminal/json";
 import type { JsonFlag } from "../terminal/json";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
@@ -63,7 +64,7 @@ async function observe(
   flags: StackFlags,
   { leftOut }: Reported,
 ): Promise<ObservedStack> {
-  const state = await readRecordedState(terminal, flags.directory, flags.stack).catch(errorText);
+  const state = await readRecordedState(terminal, flags).catch(errorText);
   if (state === undefined) return NOTHING_OBSERVED;
   if (typeof state === "string") {
     return { ...NOTHING_OBSERVED, failedReads: [{ part: "the state", reason: state }] };

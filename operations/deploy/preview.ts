@@ -10,12 +10,7 @@ import { openForge, readCiWorkflowRun } from "../forge/environment";
 import { formatCommentMarker } from "../forge/marker";
 import { buildPreview } from "../plan/build";
 import type { PreviewResult } from "../plan/build";
-import {
-  offlineHostsAdvice,
-  hostsToSkipBySite,
-  tryFindStackSite,
-  skippedHostWarnings,
-} from "../plan/offHosts";
+import { offlineHostsAdvice, hostsToSkipBySite, skippedHostWarnings } from "../plan/offHosts";
 import { derivePlanSigningKey } from "../plan/planKey";
 import { PreviewProgress } from "../plan/progress/planning";
 import { planComment, renderFullPlanReport } from "../plan/report/comment";
@@ -23,13 +18,15 @@ import type { RunInfo } from "../plan/report/comment";
 import { MAX_COMMENT_BYTES } from "../plan/report/cut";
 import { formatPlanSummary } from "../plan/report/text";
 import { stateAccessRemedy } from "../pulumi/access";
+import { readProjectName } from "../pulumi/config";
 import { runPulumiPreview } from "../pulumi/engine";
+import type { EngineTarget } from "../pulumi/engine";
 import { hasContinueOnError, overridesSite } from "../pulumi/options";
-import { readProjectName } from "../pulumi/runner";
-import type { StackFlags } from "../stack/state";
+import { tryFindStackSite } from "../stack/site";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { moveFileAside } from "../terminal/userFile";
 
@@ -66,7 +63,7 @@ export interface Reported extends PreviewResult {
  */
 export async function makePreviewReport(
   terminal: Terminal,
-  flags: StackFlags,
+  flags: EngineTarget,
   args: readonly string[],
   command: string,
 ): Promise<Reported> {
@@ -95,11 +92,12 @@ async function showTypeErrors(terminal: Terminal, flags: StackFlags): Promise<st
 
 async function previewWithout(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: EngineTarget,
   args: readonly string[],
   command: string,
   leftOut: string[],
 ): Promise<Reported> {
+  const { directory, stack } = flags;
   const derivation = derivePlanSigningKey(process.env);
   const onSilence = (host: string, what: string): void => {
     terminal.note(`${what}; trying again`);
@@ -108,7 +106,7 @@ async function previewWithout(
   const progress = new PreviewProgress();
   const recording = await terminal.during(
     () => progress.line(),
-    () => runPulumiPreview({ directory, stack, args, leftOut, onSilence }, progress.follow),
+    () => runPulumiPreview({ ...flags, args, leftOut, onSilence }, progress.follow),
   );
   if (recording.isCancelled) throw new CliError("cancelled; nothing was changed", EXIT.failed);
   const key = await derivation;

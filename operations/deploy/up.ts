@@ -1,56 +1,43 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. `apply` shares these steps. */
 import { addTargetToCommands } from "../../base/advice";
-import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
-import type { ChangedObjects } from "../../clients/apps/changed";
 import { ownCommand } from "../../contract/commands";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
 import { withLockCleanup } from "../lock/jobLock";
-import type { OnEngineStart } from "../lock/jobLock";
-import { hideSecretsInFindings, problemsOfUp } from "../plan/build";
+import { problemsOfUp } from "../plan/build";
 import { describeInterruptedMoves } from "../plan/interruptedMoves";
 import type { PreviewModel } from "../plan/model";
-import { parseObservationNotices } from "../plan/notices";
 import { UP_WITHOUT_OFFLINE_HOSTS } from "../plan/offHosts";
-import { MICRO_VM_TYPE } from "../plan/plan";
 import { followProgress, chooseProgressOutput } from "../plan/progress/follow";
 import { blockedSteps } from "../plan/report/cluster";
 import { formatFailedRun } from "../plan/report/failure";
-import { lostData, machinesWithEffect } from "../plan/report/overview";
+import { lostData } from "../plan/report/overview";
 import { formatPlanSummary } from "../plan/report/text";
 import { askToTakeOverVms, allowVmTakeover } from "../plan/takeover";
 import { listUnrecorded } from "../plan/unrecorded";
 import { stateAccessRemedy } from "../pulumi/access";
 import { hasUnconfirmedLoss } from "../pulumi/confirmation";
 import { runPulumiUp } from "../pulumi/engine";
-import { parseEngineEvents } from "../pulumi/events";
+import type { EngineRun, EngineTarget, PulumiRunOutput } from "../pulumi/engine";
 import type { EngineDiagnostic } from "../pulumi/events";
-import { cliCommandForStack, watchState } from "../pulumi/runner";
+import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
+import { watchState } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
-import { K0S_CLUSTER_TYPE } from "../stack/cluster";
 import { exportAfterSuccessfulUp } from "../stack/lastRun";
 import { parseStackExport, readRecordedState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
-import { observeAfterRun, tabulateRun } from "../status/afterRun";
-import type { RunObservations } from "../status/afterRun";
-import { asFault, isFaultFinding } from "../status/findings/finding";
-import type { StackFinding } from "../status/findings/finding";
-import { listStackFindings } from "../status/findings/list";
-import { formatStackFinding, isFindingInMessage, summarizeFindings } from "../status/findingsText";
-import { withHostsLeftOut } from "../status/observe";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { askYesNo } from "../terminal/question";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { withObjectAdoption } from "./adoption";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
-import { doubtAboutRepository, findRepositoryLack } from "./repository";
-import { describeApps } from "./web";
+import { printUpResult } from "./result";
 
-type UpFlags = StackFlags & { yes: boolean; takeOver?: boolean };
+type UpFlags = EngineTarget & { yes: boolean; takeOver?: boolean };
 
 export function upCommand(
   terminal: Terminal,
@@ -58,8 +45,8 @@ export function upCommand(
   args: readonly string[],
 ): Promise<ExitCode> {
   if (flags.takeOver !== true) return planAndApply(terminal, flags, args);
-  return withObjectAdoption(terminal, { ...flags, args }, (check) =>
-    planAndApply(terminal, flags, args, check),
+  return withObjectAdoption(terminal, { ...flags, args }, (settings, check) =>
+    planAndApply(terminal, { ...flags, settings }, args, check),
   );
 }
 
@@ -87,7 +74,7 @@ async function planAndApply(
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
-    await printResult(terminal, flags, plan, plan, parseStackExport(exported));
+    await printUpResult(terminal, flags, plan, plan, parseStackExport(exported));
     return EXIT.done;
   }
   await requireSameState();
@@ -158,30 +145,19 @@ export async function askToApplyPlan(
  */
 export async function applyPlan(
   terminal: Terminal,
-  flags: StackFlags,
+  flags: EngineTarget,
   args: readonly string[],
   plan: Reported,
-  onStart?: OnEngineStart,
+  onStart?: OnPulumiStart,
 ): Promise<ExitCode> {
-  const { savedPlan, model, confirmation, leftOut } = plan;
-  const { directory, stack } = flags;
-  const isKnown = (message: EngineDiagnostic): boolean => isMessageInPlan(model, message);
-  const planned = model.changes.map(({ urn }) => urn);
-  const progress = followProgress(chooseProgressOutput(terminal), savedPlan, { isKnown, planned });
-  const options = { directory, stack, args, confirmation, leftOut, onStart };
-  const recording = await runPulumiUp(options, progress);
+  const recording = await runPlan(terminal, { ...flags, args, onStart }, plan);
   if (recording.exitCode === 0) {
     // A step that needs the state tries again, and reports the error.
-    const state = await readRecordedState(terminal, directory, stack).catch(() => undefined);
-    await printResult(terminal, flags, plan, recording, state);
+    const state = await readRecordedState(terminal, flags).catch(() => undefined);
+    await printUpResult(terminal, flags, plan, recording, state);
     return EXIT.done;
   }
-  const problems = problemsOfUp({ ...recording, plan: savedPlan });
-  // Without problems, Pulumi has failed before its first event, and its last line says why.
-  if (problems.length > 0) {
-    terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
-  }
-  if (recording.isCancelled === true || problems.length === 0) {
+  if (recording.isCancelled === true || !recording.hasShownProblems) {
     for (const line of describeInterruptedMoves(plan.notices, recording.events))
       terminal.note(line);
   }
@@ -192,116 +168,23 @@ export async function applyPlan(
   return hasUnconfirmedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;
 }
 
-type RunLogs = Pick<Reported, "events" | "notices">;
-
-/** The end of a run that has succeeded. The stack is "deployed" only if nothing was found. */
-async function printResult(
+/** Runs the `pulumi up` of a plan with its progress, and shows each cause of a failure. */
+export async function runPlan(
   terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
-): Promise<void> {
-  const { model, leftOut, stack } = plan;
-  const { findings, access } = await inspectResult(terminal, flags, plan, run, state);
-  // Without changes, the warnings of the plan stand right above.
-  const shown = model.changes.length === 0 ? model.warnings : [];
-  const details = [
-    ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
-    ...staleKubeconfigLines(model),
-    ...access,
-    ...findings
-      .filter((one) => !shown.some((warning) => isFindingInMessage(one, warning)))
-      .map((one) => formatStackFinding(one, terminal)),
-  ];
-  if (findings.length === 0) {
-    const result = terminal.paint("green", `${stack} is deployed.`);
-    const next = cliCommandForStack(flags, nextCommand(model, run.events));
-    terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
-    return;
+  run: EngineRun,
+  { savedPlan, model, confirmation, leftOut }: Reported,
+): Promise<PulumiRunOutput & { hasShownProblems: boolean }> {
+  const progress = followProgress(chooseProgressOutput(terminal), savedPlan, {
+    isKnown: (message) => isMessageInPlan(model, message),
+    planned: model.changes.map(({ urn }) => urn),
+  });
+  const recording = await runPulumiUp({ ...run, confirmation, leftOut }, progress);
+  // Without problems, Pulumi has failed before its first event, and its last line says why.
+  const problems = recording.exitCode === 0 ? [] : problemsOfUp({ ...recording, plan: savedPlan });
+  if (problems.length > 0) {
+    terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
   }
-  const lack = findings.some(isFaultFinding)
-    ? `it has ${summarizeFindings(findings)}`
-    : "an app is not ready";
-  const result = terminal.paint("yellow", `The plan is applied to ${stack}, but ${lack}.`);
-  terminal.print(
-    [...details, `${result} For details: ${cliCommandForStack(flags, "status")}`].join("\n"),
-  );
-}
-
-/** Finds the faults of the stack, and waits for the apps of this run. */
-async function inspectResult(
-  terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
-): Promise<{ findings: StackFinding[]; access: string[] }> {
-  const { model } = plan;
-  const doubt = doubtAboutRepository(run.events);
-  const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
-  const seen = await observeResult(terminal, flags, plan, run, state);
-  const besidesFlux = seen.faults.filter(
-    ({ urn }) => !/:Flux(HandOver|Watch)$/.test(parseUrn(urn).type),
-  );
-  const hasFluxFailed = besidesFlux.length < seen.faults.length;
-  // Flux has failed while Gitea was down. So its faults are stale, and all apps are read again.
-  const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
-  const byFlux = isRecovering ? "unknown" : objectsChangedByFlux(model);
-  const stopped = appsToComeBack(model);
-  const changed = byFlux === "unknown" ? byFlux : [...byFlux, ...stopped];
-  const isApplying = model.flux?.isPushed === true && !hasFluxFailed && ofGitea === undefined;
-  const needsTime = isRecovering || isApplying || stopped.length > 0;
-  const apps = await describeApps(terminal, flags, changed, needsTime, state);
-  const stack = tabulateRun(isRecovering ? { ...seen, faults: besidesFlux } : seen, state, flags);
-  const findings = [
-    ...(ofGitea ? [asFault("health", "Gitea", ofGitea)] : []),
-    ...listStackFindings(stack, Date.now()).filter(isFaultFinding),
-    ...apps.findings,
-  ];
-  return { findings: hideSecretsInFindings(findings, plan), access: apps.lines };
-}
-
-/** If nothing has changed, the observations of the preview still hold, and cost no login. */
-async function observeResult(
-  terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
-): Promise<RunObservations> {
-  if (plan.model.changes.length === 0 || state === undefined) {
-    return parseObservationNotices(plan.notices);
-  }
-  const { faults } = parseObservationNotices(run.notices);
-  return terminal.during("looking at the data", () =>
-    observeAfterRun(withHostsLeftOut(state, plan.leftOut), flags, faults),
-  );
-}
-
-/**
- * The apps to wait for after a restart or a move of their worker. None if the plan leaves a VM
- * stopped, because its apps stay down on purpose.
- */
-export function appsToComeBack(model: PreviewModel): string[] {
-  if (machinesWithEffect(model, "stop").length > 0) return [];
-  return (model.stoppedApps ?? []).map(({ name }) => `App ${name}`);
-}
-
-/** What this run has made Flux change. */
-export function objectsChangedByFlux({
-  flux,
-  changes,
-}: Pick<PreviewModel, "flux" | "changes">): ChangedObjects {
-  if (flux?.isPushed !== true) return [];
-  const hasCommit = changes.some(({ urn }) => parseUrn(urn).type === "microvm:index:GitSeed");
-  if (hasCommit && flux.unread.length > 0) return "unknown";
-  const titles = flux.kustomizations
-    .filter(({ held }) => held === "")
-    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)]);
-  // The apps are found by their namespaces and Kustomizations, whose names the plan may hide.
-  const places = titles.map((one) => (one.startsWith("Kustomization ") ? one : one.split("/")[0]));
-  return places.some((one) => one?.includes(MASKED_SECRET)) ? "unknown" : titles;
+  return { ...recording, hasShownProblems: problems.length > 0 };
 }
 
 /** Whether the plan already shows this message, as a warning or in its lines about Flux. */
@@ -313,28 +196,4 @@ export function isMessageInPlan(
   const ofFlux = flux === undefined ? [] : fluxPlanLines(flux);
   const logged = addTargetToCommands(ofFlux.join("\n"), { stack: parseUrn(urn).stack });
   return `${logged}\n`.startsWith(`${text}\n`);
-}
-
-function staleKubeconfigLines({ changes }: PreviewModel): string[] {
-  const cluster = changes.find(({ urn }) => parseUrn(urn).type === K0S_CLUSTER_TYPE);
-  if (cluster?.paths.some(({ path }) => path === "endpoint") !== true) return [];
-  return [
-    "The endpoint of the cluster has changed, so your kubeconfig file is stale.",
-    `  Write it again: ${ownCommand("kubeconfig")}`,
-  ];
-}
-
-function nextCommand(model: PreviewModel, eventLog: string): string {
-  const created = model.changes.filter(({ op }) => op === "create").map(({ urn }) => parseUrn(urn));
-  if (created.some(({ type }) => type === K0S_CLUSTER_TYPE)) return "kubeconfig";
-  const stopped = parseEngineEvents(eventLog)
-    .flatMap((event) => event.resourcePreEvent?.metadata.new ?? [])
-    .filter(
-      ({ urn, inputs }) => inputs["running"] === false && parseUrn(urn).type === MICRO_VM_TYPE,
-    )
-    .map(({ inputs }) => inputs["name"]);
-  const vm = machinesWithEffect(model, "create").find(
-    ({ kind, name }) => kind === "VM" && !stopped.includes(name),
-  );
-  return vm === undefined || model.cluster !== undefined ? "status" : `ssh ${vm.name}`;
 }

@@ -6,14 +6,14 @@ import { z } from "zod";
 import { MASKED_SECRET } from "../../base/secretMask";
 import { WIRE_SIG_KEY } from "../../base/wire";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { parseJson } from "../../contract/json";
-import { stackOption, tryPulumi } from "../pulumi/runner";
-import type { StackFlags, StackState } from "../stack/state";
+import { tryReadOutputs } from "../pulumi/stacks";
+import type { StackState } from "../stack/state";
 import { noteUnreadyWorkload } from "../status/findings/apps";
 import { asFault, asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { errorText } from "../terminal/errors";
 import { safeLine } from "../terminal/escape";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { inspectApps } from "./appAddresses";
 import type { AppFindings } from "./appAddresses";
@@ -50,13 +50,12 @@ export async function describeApps(
 }
 
 async function readWebOutput(
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   state: StackState | undefined,
 ): Promise<Record<string, string>> {
-  const args = ["stack", "output", "--json", ...stackOption(stack)];
   const all =
     state?.declared?.find(({ type }) => type === "pulumi:pulumi:Stack")?.outputs ??
-    parseJson((await tryPulumi(directory, args)) ?? "");
+    (await tryReadOutputs(flags));
   const web = outputs.safeParse(all).data?.web ?? {};
   const isSecret = WIRE_SIG_KEY in web;
   return isSecret ? {} : web;

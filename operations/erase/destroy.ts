@@ -6,23 +6,25 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { SiteModel } from "../../site/model";
 import type { ProtectedItems } from "../../site/protection";
 import { withJobLock } from "../lock/jobLock";
-import type { JobLockFlags, OnEngineStart } from "../lock/jobLock";
+import type { JobLockFlags } from "../lock/jobLock";
 import { runPulumiWithProgress } from "../plan/progress/engine";
 import { chooseProgressOutput } from "../plan/progress/follow";
-import type { Shown } from "../plan/progress/tracker";
 import { isUnknownStack } from "../pulumi/access";
-import { cliCommandForStack, stackOption, watchState, startPulumi } from "../pulumi/runner";
+import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
+import { watchState } from "../pulumi/stacks";
 import type { DestroyRequest, HostData } from "../stack/erasure";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../stack/protection";
 import { readSiteQuietly } from "../stack/site";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
+import { cliCommandForStack } from "../terminal/advice";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { wasInterrupted } from "../terminal/interrupt";
 import { confirmByTypingName } from "../terminal/question";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { confirmationOfDestroy } from "./confirmation";
 import { buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "./plan";
@@ -52,7 +54,7 @@ export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): P
 async function destroyStack(
   terminal: Terminal,
   flags: DestroyFlags,
-  onStart: OnEngineStart | undefined,
+  onStart: OnPulumiStart | undefined,
 ): Promise<ExitCode> {
   await refuseLockedStack(flags);
   const requireSameState = await watchState(flags, "destroy");
@@ -132,31 +134,21 @@ async function runDestroy(
   { directory, stack }: StackFlags,
   { declared = [] }: StackState,
   confirmation: ConfirmedLosses,
-  onStart: OnEngineStart | undefined,
+  onStart: OnPulumiStart | undefined,
 ): Promise<void> {
-  const command = ["destroy", "--yes", "--skip-preview", "--suppress-outputs"];
-  command.push("--non-interactive", "--color=never", ...stackOption(stack));
   // The provider's notes say what stays, and it does not know of --erase.
-  const shown: Shown = {
-    command: "destroy",
-    planned: declared.map(({ urn }) => urn),
-    isKnown: ({ severity }) => severity === "info",
-  };
-  const start = (args: string[], variables: NodeJS.ProcessEnv) => {
-    const env = { ...process.env, ...variables };
-    const started = startPulumi([...command, ...args], { cwd: directory, env });
-    onStart?.(started.child);
-    return started;
-  };
   const { code, stderr, hasRefused } = await runPulumiWithProgress(
     chooseProgressOutput(terminal),
-    shown,
-    start,
-    confirmation,
+    {
+      command: "destroy",
+      planned: declared.map(({ urn }) => urn),
+      isKnown: ({ severity }) => severity === "info",
+    },
+    { directory, stack, args: [], confirmation, onStart },
   );
   process.stderr.write(stderr);
   if (code === 0) return;
-  if (hasRefused === true) {
+  if (hasRefused) {
     throw new UnconfirmedLoss(`${stack} has changed since the question, and is not destroyed`);
   }
   const remedy = wasInterrupted()

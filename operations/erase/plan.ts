@@ -2,11 +2,12 @@
 import { hostNameNow } from "../../base/configSchema";
 import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { HOST_STATE_DIRECTORY } from "../../contract/names";
-import { MICRO_VM_TYPE, VOLUME_TYPE } from "../plan/plan";
+import { isResource, selectResources } from "../pulumi/resources";
+import type { ResourceView } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
-import { K0S_CLUSTER_TYPE } from "../stack/cluster";
 import type { HostData } from "../stack/erasure";
-import type { StackResource } from "../stack/orphans";
+import { findResourceHost } from "../stack/stack";
+import type { StackResource } from "../stack/stack";
 import type { StackState } from "../stack/state";
 import type { Terminal } from "../terminal/terminal";
 
@@ -30,31 +31,28 @@ export interface LostVolume {
   onDelete: string;
 }
 
-const HYPERVISOR = "microvm:index:Hypervisor";
-
-const text = (value: unknown): string => (typeof value === "string" ? value : "");
-
 /** Where volume.sh puts an image: into the trash, or beside its path. */
 const isInTrash = (path: string): boolean =>
   path.startsWith(`${HOST_STATE_DIRECTORY}/trash/`) || /\.trash-\w+$/.test(path);
 
 /** The volumes that a destroy deletes: all that are neither retained nor on a forgotten host. */
-export function destroyedVolumes({ config, resources, declared = [] }: StackState): LostVolume[] {
-  const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
-  return resources.flatMap((resource) => {
-    const { type, urn, inputs } = resource;
-    const onDelete = text(inputs["onDelete"]);
-    const isForgotten = config.hosts[hostNameNow(config, text(inputs["host"]))]?.forget === true;
-    if (type !== VOLUME_TYPE || onDelete === "retain" || isForgotten || retained.includes(urn))
-      return [];
-    const vm = text(inputs["vm"]);
-    const key = `${vm}.${text(inputs["name"])}`;
-    return [{ resource, vm, key, image: text(inputs["image"]), onDelete }];
+export function destroyedVolumes(state: StackState): LostVolume[] {
+  const { config } = state;
+  return selectResources(leavingResources(state), "Volume").flatMap(({ resource, inputs }) => {
+    const { host = "", vm = "", name = "", image = "", onDelete = "" } = inputs;
+    if (onDelete === "retain" || config.hosts[hostNameNow(config, host)]?.forget) return [];
+    return [{ resource, vm, key: `${vm}.${name}`, image, onDelete }];
   });
 }
 
-export const hasHypervisorInput = ({ resources }: StackState, input: string): boolean =>
-  resources.some(({ type, inputs }) => type === HYPERVISOR && inputs[input] !== undefined);
+/** The engine does not call the provider for the others. */
+function leavingResources({ resources, declared = [] }: StackState): StackResource[] {
+  const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
+  return resources.filter(({ urn }) => !retained.includes(urn));
+}
+
+export const hasHypervisorInput = ({ resources }: StackState, input: "erase" | "copyOf"): boolean =>
+  resources.some((one) => isResource(one, "Hypervisor") && one.inputs[input] !== undefined);
 
 /** Whether a destroy without `--erase` loses data that a site can protect. A copy has none. */
 export function destroyLosesData(state: StackState): boolean {
@@ -64,26 +62,21 @@ export function destroyLosesData(state: StackState): boolean {
 
 /** Sorts the resources and the data of a stack into removed, erased and kept. */
 export function buildDestroyPlan(state: StackState, hosts: readonly HostData[]): DestroyPlan {
-  const { config, resources, declared = [] } = state;
-  const retained = declared.filter(({ retainOnDelete }) => retainOnDelete).map(({ urn }) => urn);
-  const leaving = resources.filter(({ urn }) => !retained.includes(urn));
-  const on = (host: string, type: string): StackResource[] =>
-    leaving.filter(
-      (one) => one.type === type && hostNameNow(config, text(one.inputs["host"])) === host,
-    );
-
+  const { config, declared = [] } = state;
+  const leaving = leavingResources(state);
   const plan: DestroyPlan = { removed: [], erased: [], kept: [], hasTrash: false };
-  for (const { inputs } of leaving.filter(({ type }) => type === K0S_CLUSTER_TYPE)) {
-    plan.removed.push(`the cluster ${text(inputs["name"])}, with all that runs in it`);
+  for (const { inputs } of selectResources(leaving, "K0sCluster")) {
+    plan.removed.push(`the cluster ${inputs.name ?? ""}, with all that runs in it`);
   }
   for (const data of hosts) {
-    const vms = on(data.host, MICRO_VM_TYPE).map(({ inputs }) => `VM ${text(inputs["name"])}`);
+    const there = leaving.filter((one) => findResourceHost(config, one) === data.host);
+    const vms = selectResources(there, "MicroVm").map(({ inputs }) => `VM ${inputs.name ?? ""}`);
     if (vms.length > 0) plan.removed.push(`${data.host}: ${vms.sort().join(", ")}`);
-    addData(plan, data, on(data.host, VOLUME_TYPE));
+    addData(plan, data, selectResources(there, "Volume"));
   }
   for (const entry of declared) {
     const isOfUser = isUserResourceUrn(entry.urn);
-    const isShown = isOfUser || [MICRO_VM_TYPE, VOLUME_TYPE].includes(entry.type);
+    const isShown = isOfUser || isResource(entry, "MicroVm", "Volume");
     if (isShown && entry.retainOnDelete) plan.kept.push(`${urnLabel(entry.urn)} (retainOnDelete)`);
     else if (isOfUser) plan.removed.push(urnLabel(entry.urn));
   }
@@ -94,12 +87,16 @@ export function buildDestroyPlan(state: StackState, hosts: readonly HostData[]):
 }
 
 /** `onDelete` of a volume applies first, also for a VM that an erasure spares. */
-function addData(plan: DestroyPlan, data: HostData, volumes: readonly StackResource[]): void {
+function addData(
+  plan: DestroyPlan,
+  data: HostData,
+  volumes: readonly ResourceView<"Volume">[],
+): void {
   const { host, listing, erasedBy } = data;
   const imagesWith = (onDelete: string): string[] =>
     volumes
-      .filter(({ inputs }) => inputs["onDelete"] === onDelete)
-      .map(({ inputs }) => text(inputs["image"]));
+      .filter(({ inputs }) => inputs.onDelete === onDelete)
+      .map(({ inputs }) => inputs.image ?? "");
   const deleted = imagesWith("delete");
   const trashed = imagesWith("trash");
   for (const image of deleted) plan.erased.push(`${host}: ${image} (onDelete: delete)`);

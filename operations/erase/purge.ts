@@ -13,12 +13,14 @@ import { mayBeClusterMember } from "../../provider/resources/microVm/leavingMemb
 import { eraseStrayDirectory, findErasableDirectory } from "../../provider/survey/directories";
 import { protectsVolume } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
+import { isResource } from "../pulumi/resources";
 import { refuseOutdatedCheckout } from "../stack/behind";
-import { K0S_CLUSTER_TYPE, openStackCluster } from "../stack/cluster";
+import { openStackCluster } from "../stack/cluster";
 import { hostOrphans } from "../stack/orphans";
-import type { Orphan, Stack, StackResource } from "../stack/orphans";
+import type { Orphan } from "../stack/orphans";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../stack/protection";
 import { toReleasedVolume, withClusterApi } from "../stack/releasedVolumes";
+import type { Stack, StackResource } from "../stack/stack";
 import type { StackHosts } from "../stack/stackHosts";
 import { JOINED_STATES } from "../stack/stackObserver";
 import { readRecordedState, withStackHosts } from "../stack/state";
@@ -84,7 +86,7 @@ async function purgeOne(
   const orphans = hosts.flatMap((host) => host.orphans);
   const unread = hosts.filter(({ reason }) => reason !== "").map(({ host }) => host);
   const isOfHost = flags.host !== undefined || orphans.some((one) => one.name === name);
-  if (!isOfHost && resources.some(({ type }) => type === K0S_CLUSTER_TYPE)) {
+  if (!isOfHost && resources.some((one) => isResource(one, "K0sCluster"))) {
     if (await purgeReleasedVolume(terminal, ofCluster(), name, flags, unread)) return;
     if (isProvisionedName(name)) return purgeDirectory(terminal, ofCluster(), name, flags);
   }
@@ -119,7 +121,7 @@ async function purgeOrphan(
   }
   await confirm(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
   await recheckAfterAnswer(async () =>
-    refuseNeeded((await readRecordedState(terminal, flags.directory, flags.stack)) ?? state),
+    refuseNeeded((await readRecordedState(terminal, flags)) ?? state),
   );
   await terminal.during(`removing ${name}`, () => stackHosts.purge(orphan, facts));
   terminal.print(`${host}: ${kind} ${name} was removed (stack ${stack})`);
@@ -197,7 +199,7 @@ export async function purgeSiteCopy(
   flags: Pick<PurgeTargetFlags, "host" | "confirm">,
 ): Promise<boolean> {
   const stack = parseUrn(prefix);
-  const inUse = resources.map(({ outputs }) => outputs["machineId"]);
+  const inUse = resources.map(({ outputs }) => outputs.machineId);
   const all = await terminal.during("looking at the hosts", () => stackHosts.objectsOf(stack));
   const found = all.filter(
     ({ host, machineId, isCopy }) =>
@@ -263,10 +265,11 @@ export function isVmRecreatedElsewhere(
   resources: readonly StackResource[],
 ): boolean {
   const [vm = ""] = name.split(".");
-  return resources.some(({ type, inputs, outputs }) => {
-    const isNode = type === "microvm:index:K0sNode" && inputs["name"] === vm;
-    const isElsewhere = inputs["host"] !== host && inputs["machineId"] !== machineId;
-    return isNode && isElsewhere && JOINED_STATES.some((status) => status === outputs["status"]);
+  return resources.some((node) => {
+    const { inputs, outputs } = node;
+    const isElsewhere = inputs.host !== host && inputs.machineId !== machineId;
+    const hasJoined = JOINED_STATES.some((status) => status === outputs.status);
+    return isResource(node, "K0sNode") && inputs.name === vm && isElsewhere && hasJoined;
   });
 }
 

@@ -1,17 +1,19 @@
 /** `pulumi-microvm purge --erase VM`: erases the volumes and the /etc of a removed VM. */
-import { hostNameNow } from "../../base/configSchema";
 import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { DOCS } from "../../contract/manual";
+import { isResource } from "../pulumi/resources";
 import type { HostData } from "../stack/erasure";
-import type { Stack } from "../stack/orphans";
 import { recheckAfterAnswer, findStackProtection } from "../stack/protection";
 import { readSiteQuietly } from "../stack/site";
+import { findResourceHost } from "../stack/stack";
+import type { Stack } from "../stack/stack";
 import type { StackHosts } from "../stack/stackHosts";
 import { readRecordedState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 export interface PurgeTargetFlags extends StackFlags {
@@ -45,7 +47,7 @@ export async function eraseVmData(
   await confirmByTypingName(terminal, question, name, flags.confirm, stackHosts.signal);
   // Only the site and the state know whether another VM shares the data by now.
   await recheckAfterAnswer(async () => {
-    const now = (await readRecordedState(terminal, flags.directory, flags.stack)) ?? state;
+    const now = (await readRecordedState(terminal, flags)) ?? state;
     refuseRecorded(now, data, name);
     if ((await findSpared(now)).includes(name)) {
       refuseKept(data.host, [`${name} (the site protects, imports or shares its data)`]);
@@ -68,11 +70,10 @@ function onlyOne(found: readonly HostData[], name: string, stack: string): HostD
 }
 
 function refuseRecorded({ config, resources, prefix }: Stack, data: HostData, name: string): void {
-  const isRecorded = resources.some(({ type, inputs }) => {
-    const { host, machineId } = inputs;
-    const isOnHost = typeof host === "string" && hostNameNow(config, host) === data.host;
-    const vm = inputs[type.endsWith(":Volume") ? "vm" : "name"];
-    return vm === name && (isOnHost || machineId === data.machineId);
+  const isRecorded = resources.some((one) => {
+    const isOnHost = findResourceHost(config, one) === data.host;
+    const vm = isResource(one, "Volume") ? one.inputs.vm : one.inputs.name;
+    return vm === name && (isOnHost || one.inputs.machineId === data.machineId);
   });
   if (!isRecorded) return;
   throw new CliError(

@@ -1,7 +1,7 @@
 /** `pulumi-microvm copy comment`: reports on a pull request how the test of its copy has ended. */
 import { addTargetToCommands } from "../../base/advice";
 import { ownProjectCommand } from "../../contract/commands";
-import { readProjectName } from "../pulumi/runner";
+import { readProjectName } from "../pulumi/config";
 import { EXIT, failUsage } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { code, markdownLink } from "../terminal/escape";

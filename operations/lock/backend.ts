@@ -13,19 +13,20 @@ import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { tryReadFile } from "../../base/files";
-import type { Finished, ProgramOptions, StartedProgram } from "../../base/process";
+import type { Finished } from "../../base/process";
 import { findProjectFile, shownPath } from "../../base/project";
 import { PollAgain, poll, retry } from "../../base/wait";
 import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { runPulumiWithProgress } from "../plan/progress/engine";
+import type { EngineRun, RunSettings } from "../pulumi/engine";
 import { pulumiStdout, startPulumi } from "../pulumi/runner";
-import type { StackFlags } from "../stack/state";
+import { exportCommand } from "../pulumi/stacks";
 import type { TtyScreen } from "../terminal/display";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
 import type { LockWatchdog } from "./watchdog";
 
-const PLAIN = ["--non-interactive", "--color=never"];
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
 const CONTENDED = /\.pulumi\/locks\/|(error|create stack): unexpected end of JSON input/;
 /** The same in an object store. Pulumi 3.259's `up` prints its error without the lock's name. */
@@ -78,6 +79,11 @@ export class Locked extends CliError {
   }
 }
 
+interface CopyDeployment extends Pick<RunSettings, "lease"> {
+  args?: readonly string[];
+  screen?: TtyScreen | undefined;
+}
+
 export class CopyStackBackend {
   /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
   readonly watchdogs = new Set<LockWatchdog>();
@@ -92,7 +98,7 @@ export class CopyStackBackend {
     private readonly prefix: string,
     /** Pulumi.dev.yaml. */
     private readonly settings: string,
-    private readonly scratch: { cwd: string; env: NodeJS.ProcessEnv },
+    private readonly scratch: { directory: string; env: NodeJS.ProcessEnv },
     /** Pulumi Cloud has no lock files. Its list of stacks tells whether an update runs. */
     readonly isCloud: boolean,
   ) {}
@@ -116,7 +122,14 @@ export class CopyStackBackend {
     const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
     const prefix = stack.slice(0, -base.length);
     const isCloud = /^https?:/.test(url);
-    return new CopyStackBackend(directory, base, prefix, settings, { cwd: scratch, env }, isCloud);
+    return new CopyStackBackend(
+      directory,
+      base,
+      prefix,
+      settings,
+      { directory: scratch, env },
+      isCloud,
+    );
   }
 
   /** Adds the organization and project that the user gave for the base stack, for `--stack`. */
@@ -223,12 +236,12 @@ export class CopyStackBackend {
    * Reads the state with its secrets in plain text, because a removal needs the hosts' credentials.
    */
   async export(stack: string): Promise<string> {
-    return (await this.pulumi(stack, ["stack", "export", "--show-secrets"])).stdout;
+    return (await this.pulumi(stack, exportCommand({ showsSecrets: true }))).stdout;
   }
 
   /** Replaces the state of a stack. `state` goes through a file, so it must have no secrets. */
   async import(stack: string, state: string): Promise<void> {
-    writeFileSync(join(this.scratch.cwd, "state.json"), state);
+    writeFileSync(join(this.scratch.directory, "state.json"), state);
     await this.pulumi(stack, ["stack", "import", "--file=state.json"]);
   }
 
@@ -239,33 +252,25 @@ export class CopyStackBackend {
    */
   deploy(
     stack: string,
-    words: string[],
+    command: "up" | "destroy",
     signal: AbortSignal,
-    variables = {},
-    screen?: TtyScreen,
+    { args = [], lease, screen }: CopyDeployment = {},
   ): Promise<boolean> {
-    const args = [
-      ...words,
-      "--yes",
-      "--skip-preview",
-      "--suppress-outputs",
-      ...PLAIN,
-      `--stack=${this.qualified(stack)}`,
-      `--config-file=${this.configure(stack).file}`,
-    ];
     let engine: StackLockOwner | undefined;
     let recorded: Promise<unknown> = Promise.resolve();
-    const start = (more: string[], env: NodeJS.ProcessEnv): StartedProgram => {
-      const started = this.start([...args, ...more], {
-        cwd: this.directory,
-        env: { ...process.env, ...variables, ...env },
-      });
-      ({ engine, recorded } = this.record(started.child));
-      return started;
+    const run: EngineRun = {
+      directory: this.directory,
+      stack: this.qualified(stack),
+      args: [...args, `--config-file=${this.configure(stack).file}`],
+      settings: { lease },
+      onStart: (child) => {
+        this.watch(child);
+        ({ engine, recorded } = this.record(child));
+      },
     };
     return poll(PACE, async () => {
       if (signal.aborted) return false;
-      const running = runPulumiWithProgress(screen, { command: words[0] }, start);
+      const running = runPulumiWithProgress(screen, { command }, run);
       const { code, signal: endedBy, stderr } = await running.finally(() => recorded);
       // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
       if (endedBy === "SIGKILL") await this.cancelLockOf(stack, engine);
@@ -291,12 +296,6 @@ export class CopyStackBackend {
   /** Puts a process under the watchdogs, so that it cannot outlive this command's locks. */
   watch({ pid }: ChildProcess): void {
     if (pid !== undefined) for (const watchdog of this.watchdogs) watchdog.watch(pid);
-  }
-
-  private start(args: string[], options: ProgramOptions): StartedProgram {
-    const started = startPulumi(args, options);
-    this.watch(started.child);
-    return started;
   }
 
   /** Lists the stacks in the organization of the base stack, without that prefix in their names. */
@@ -326,7 +325,7 @@ export class CopyStackBackend {
         `${shown} has no key for secrets that copies and locks can share`,
         `Run: ${pulumiCommand("stack change-secrets-provider", "passphrase", this.base)}`,
       );
-    const file = join(this.scratch.cwd, `Pulumi.${stack}.yaml`);
+    const file = join(this.scratch.directory, `Pulumi.${stack}.yaml`);
     writeFileSync(file, text);
     return { file, provider };
   }
@@ -336,9 +335,11 @@ export class CopyStackBackend {
    * unless it succeeds or fails as `expected`. Ctrl-C does not interrupt it.
    */
   private pulumi(stack: string | undefined, words: string[], expected?: RegExp): Promise<Finished> {
-    const args = [...words, ...PLAIN, ...(stack ? [`--stack=${this.qualified(stack)}`] : [])];
+    const { directory, env } = this.scratch;
+    const target = { directory, stack: stack && this.qualified(stack) };
+    const options = { env, isDetached: true, onStart: (child: ChildProcess) => this.watch(child) };
     return poll(PACE, async () => {
-      const result = await this.start(args, { ...this.scratch, isDetached: true }).finished;
+      const result = await startPulumi(target, words, options).finished;
       const { code, stderr } = result;
       if (code === 0 || expected?.test(stderr) === true) return result;
       if (isContended(stderr)) return contended(stack ?? this.base, stderr);
@@ -383,5 +384,5 @@ async function loginOf(directory: string, ofProject: string | undefined) {
 
 /** Asks Pulumi for the URL of its backend, if neither the environment nor the project names one. */
 async function loggedInAt(directory: string): Promise<string> {
-  return withUrl.parse(JSON.parse(await pulumiStdout(directory, ["whoami", "--json"]))).url;
+  return withUrl.parse(JSON.parse(await pulumiStdout({ directory }, ["whoami", "--json"]))).url;
 }

@@ -6,11 +6,11 @@
  * `pulumi` process there. The next command takes that lock over once the heartbeat is silent. It
  * then removes Pulumi's lock, if it is that of the recorded process.
  */
-import type { ChildProcess } from "node:child_process";
 import { hostname } from "node:os";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { pulumiCommand } from "../../contract/commands";
-import type { StackFlags } from "../stack/state";
+import type { OnPulumiStart } from "../pulumi/runner";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { CopyStackBackend, Locked } from "./backend";
 import { cancelKilledUpdate } from "./leftLocks";
@@ -21,9 +21,6 @@ export interface JobLockFlags extends StackFlags {
   recoverLock?: boolean;
 }
 
-/** Gets the process of `pulumi up` or `destroy` as soon as it has started. */
-export type OnEngineStart = (engine: ChildProcess) => void;
-
 /** All jobs of a stack have the same holder. A copy cannot have it, because it is empty. */
 const HOLDER = "";
 
@@ -31,7 +28,7 @@ const HOLDER = "";
 export async function withJobLock<T>(
   terminal: Terminal,
   flags: JobLockFlags,
-  work: (onStart?: OnEngineStart) => Promise<T>,
+  work: (onStart?: OnPulumiStart) => Promise<T>,
 ): Promise<T> {
   if (flags.recoverLock !== true) return withLockCleanup(flags, work);
   return withPrivateDirectory(async (scratch) => {
@@ -62,7 +59,7 @@ export async function withJobLock<T>(
  */
 export async function withLockCleanup<T>(
   flags: StackFlags,
-  work: (onStart: OnEngineStart) => Promise<T>,
+  work: (onStart: OnPulumiStart) => Promise<T>,
 ): Promise<T> {
   let cleanUp = (): Promise<void> => Promise.resolve();
   try {
@@ -95,7 +92,7 @@ async function recover(terminal: Terminal, backend: CopyStackBackend, lock: stri
 /** Records the engine of the work. If a signal ends only the engine, this removes its lock. */
 async function withRecordedEngine<T>(
   backend: CopyStackBackend,
-  work: (onStart: OnEngineStart) => Promise<T>,
+  work: (onStart: OnPulumiStart) => Promise<T>,
 ): Promise<T> {
   let cleanUp = (): Promise<void> => Promise.resolve();
   try {

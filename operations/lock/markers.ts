@@ -11,6 +11,7 @@ import { hostname } from "node:os";
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { cancelledError, pause } from "../../base/wait";
+import { LOCK_MARKER } from "../../contract/copies";
 import { fromJson } from "../../contract/json";
 import type { CopyStackBackend } from "./backend";
 
@@ -25,18 +26,12 @@ const LOOK_MS = 3_000;
 /** `silenceSeconds`: if the tag stays the same for this long, its command has ended. */
 const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegative() });
 
-const MARKER = /^(?<base>.+)\.run\.(?<hash>[\da-f]{16})\.[\da-f]{12}(\.[\da-f]{8})?$/;
-
 /** The name of the holder's lock. A holder can be any text, so the name has its hash. */
 export const copyLockName = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
 
 export const isHolderLockStack = (base: string, stack: string): boolean =>
   stack.startsWith(`${base}.lock.`);
-
-/** Whether this stack is a lock or a marker, and so no stack that a user means. */
-export const isLockOrMarker = (stack: string): boolean =>
-  /\.lock\.[\da-f]{16}$/.test(stack) || MARKER.test(stack);
 
 /** A unique name for the marker of this command, which tells others its lock and its machine. */
 export function newLockMarker(lock: string): string {
@@ -46,7 +41,7 @@ export function newLockMarker(lock: string): string {
 
 /** The lock that a marker belongs to. Undefined for other stacks. */
 export function lockOfMarker(stack: string): string | undefined {
-  return MARKER.test(stack) ? stack.replace(MARKER, "$<base>.lock.$<hash>") : undefined;
+  return LOCK_MARKER.test(stack) ? stack.replace(LOCK_MARKER, "$<base>.lock.$<hash>") : undefined;
 }
 
 /**

@@ -12,13 +12,15 @@ import { GuestLogin } from "../../clients/host/guestLogin";
 import { offeredPublicKeys } from "../../clients/ssh/ownKeys";
 import { ownCommand } from "../../contract/commands";
 import type { HostPool } from "../../provider/lifecycle/pool";
+import { isResource } from "../pulumi/resources";
 import { withHostPool } from "../stack/hostPool";
-import { hostsConfig, readSiteModel, siteFile } from "../stack/site";
+import { loadSiteModel, hostsConfig } from "../stack/site";
 import { readStackState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { CliError, EXIT, errorText, failUsage } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 const VM_SECONDS = 180;
@@ -36,11 +38,10 @@ type Vm = z.infer<typeof vmInputs> & { urn: string };
 const AUTHORIZED = "accepts the keys of ssh.operatorKeys now";
 
 export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
-  const { directory, stack } = flags;
-  const model = readSiteModel(terminal, await siteFile(directory, stack));
-  const vms = vmsOf(await readStackState(terminal, directory, stack));
+  const model = await loadSiteModel(terminal, flags);
+  const vms = vmsOf(await readStackState(terminal, flags));
   // The state has the settings of the lost key.
-  const config = await hostsConfig(directory, stack, model);
+  const config = await hostsConfig(flags, model);
   const results = new Set<string>();
   const failures = new Set<string>();
   await withHostPool(config, (pool) =>
@@ -70,7 +71,7 @@ export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): P
 
 function vmsOf({ resources }: StackState): Vm[] {
   return resources.flatMap(({ type, urn, inputs }) => {
-    const vm = type === "microvm:index:MicroVm" && vmInputs.safeParse(revealSecrets(inputs)).data;
+    const vm = isResource({ type }, "MicroVm") && vmInputs.safeParse(revealSecrets(inputs)).data;
     return vm ? [{ ...vm, urn }] : [];
   });
 }

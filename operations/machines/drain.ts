@@ -3,9 +3,9 @@ import { hasReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
-import type { StackFlags } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 type Drain = NonNullable<ReturnType<StackHosts["drainOf"]>>;

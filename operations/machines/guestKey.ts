@@ -8,16 +8,17 @@ import { GuestHostKey, KEY_FORMAT, SEED_BYTES, guestKeySecretName } from "../../
 import { DOCS } from "../../contract/manual";
 import type { VmModel } from "../../site/model";
 import { didYouMean } from "../../site/parse/issues";
-import { pulumiStdout, stackSecrets, setStackSecret, stackOption } from "../pulumi/runner";
+import { stackSecrets, setStackSecret } from "../pulumi/config";
+import { pulumiStdout } from "../pulumi/runner";
 import { findVmHostKey } from "../stack/guestKeys";
 import type { ExistingVmHostKey } from "../stack/guestKeys";
 import { withHostPool } from "../stack/hostPool";
-import { hostsConfig, readSiteModel, siteFile } from "../stack/site";
+import { loadSiteModel, hostsConfig } from "../stack/site";
 import { readStackState } from "../stack/state";
-import type { StackFlags } from "../stack/state";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 export interface GuestKeyFlags extends StackFlags {
@@ -36,12 +37,11 @@ export async function guestKeyCommand(
   names: readonly string[],
   flags: GuestKeyFlags,
 ): Promise<ExitCode> {
-  const { directory, stack } = flags;
-  const model = readSiteModel(terminal, await siteFile(directory, stack));
+  const model = await loadSiteModel(terminal, flags);
   const vms = [...new Set(names.map((name) => vmNamed(model.vms, name)))];
-  const secrets = await stackSecrets(directory, stack);
-  const state = await readStackState(terminal, directory, stack);
-  const config = await hostsConfig(directory, stack, model);
+  const secrets = await stackSecrets(flags);
+  const state = await readStackState(terminal, flags);
+  const config = await hostsConfig(flags, model);
   // A VM of this name on the hypervisor would belong to another site.
   const isForCopies = model.copies !== undefined && model.copy === undefined;
   const choices: Choice[] = [];
@@ -63,8 +63,8 @@ export async function guestKeyCommand(
   if (failures.length > 0) throw new CliError([...new Set(failures)].join("\n"), EXIT.failed);
 
   for (const { vm, key, isNew, outdated, notes } of choices) {
-    if (isNew) await setStackSecret(directory, stack, guestKeySecretName(vm), key.privateText(vm));
-    if (outdated) await pulumiStdout(directory, ["config", "rm", outdated, ...stackOption(stack)]);
+    if (isNew) await setStackSecret(flags, guestKeySecretName(vm), key.privateText(vm));
+    if (outdated) await pulumiStdout(flags, ["config", "rm", outdated]);
     for (const note of notes) terminal.note(note);
     const text = flags.ssh ? key.publicKey : key.recipient;
     terminal.print(names.length === 1 ? text : `${vm} ${text}`);

@@ -2,19 +2,20 @@
 import { mkdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { shellWord } from "../../base/shell";
-import { revealSecrets } from "../../base/wire";
 import { isFuture } from "../../clients/host/facts/k0sFacts";
 import { kubeconfigValidity, isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
 import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
-import { pulumiStdout, stackOption } from "../pulumi/runner";
-import { K0S_CLUSTER_TYPE } from "../stack/cluster";
+import { selectResources } from "../pulumi/resources";
+import { pulumiStdout } from "../pulumi/runner";
+import { withRevealedSecrets } from "../stack/stack";
 import { readRecordedState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { keepOutOfGit } from "../terminal/gitIgnore";
 import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { moveFileAside, tempPathBeside } from "../terminal/userFile";
 
@@ -23,7 +24,7 @@ export async function kubeconfigCommand(
   file: string,
   flags: StackFlags,
 ): Promise<ExitCode> {
-  const state = await readRecordedState(terminal, flags.directory, flags.stack);
+  const state = await readRecordedState(terminal, flags);
   const text = kubeconfigInState(state) ?? (await exportedKubeconfig(flags, state === undefined));
   refuseInvalid(text);
   const path = resolve(file);
@@ -90,18 +91,14 @@ function textIn(path: string): string {
 
 /** Reads it from the cluster's resource. After a failed first `up`, the stack has no outputs. */
 export function kubeconfigInState(state: StackState | undefined): string | undefined {
-  const cluster = state?.resources.find(({ type }) => type === K0S_CLUSTER_TYPE);
-  const { kubeconfig: text } = revealSecrets(cluster?.outputs ?? {});
-  return typeof text === "string" && text !== "" ? text : undefined;
+  const [cluster] = selectResources(withRevealedSecrets(state?.resources ?? []), "K0sCluster");
+  return cluster?.outputs.kubeconfig || undefined;
 }
 
 /** The stack output of a program whose cluster is in another stack. */
-async function exportedKubeconfig(
-  { directory, stack }: StackFlags,
-  isStateEmpty: boolean,
-): Promise<string> {
-  const args = ["stack", "output", "--json", "--show-secrets", ...stackOption(stack)];
-  const outputs: unknown = JSON.parse(await pulumiStdout(directory, args));
+async function exportedKubeconfig(flags: StackFlags, isStateEmpty: boolean): Promise<string> {
+  const args = ["stack", "output", "--json", "--show-secrets"];
+  const outputs: unknown = JSON.parse(await pulumiStdout(flags, args));
   const isMap = typeof outputs === "object" && outputs !== null;
   const text: unknown = isMap && "kubeconfig" in outputs ? outputs.kubeconfig : undefined;
   if (typeof text === "string" && text !== "") return text;

@@ -9,10 +9,10 @@ import { printable } from "../../base/printable";
 import { ownCommand } from "../../contract/commands";
 import { withHostPool } from "../stack/hostPool";
 import { findMachineByName } from "../stack/machines";
-import type { StackFlags } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 /** 24 days. Node's timers cannot wait much longer. */

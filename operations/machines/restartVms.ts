@@ -35,7 +35,8 @@ import { planRollout } from "../../provider/rollout/plan";
 import type { RolloutPlan } from "../../provider/rollout/plan";
 import { rolloutDowntimes } from "../../provider/rollout/planOutages";
 import { asSentence, describeRolloutPlan, blockerAndRemedy } from "../../provider/rollout/planText";
-import type { StackResource } from "../stack/orphans";
+import { isResource, selectResources } from "../pulumi/resources";
+import type { StackResource } from "../stack/stack";
 
 /** Makes the context of a call for the resource with this URN. */
 export type ContextMaker = (urn: string) => Context;
@@ -59,9 +60,7 @@ export interface RestartPlan {
 }
 
 export const stackVmNames = (resources: readonly StackResource[]): string[] =>
-  ofType(resources, "MicroVm").flatMap(({ inputs: { name } }) =>
-    typeof name === "string" ? name : [],
-  );
+  selectResources(resources, "MicroVm").flatMap(({ inputs }) => inputs.name ?? []);
 
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
 export async function planRestart(
@@ -69,16 +68,16 @@ export async function planRestart(
   resources: readonly StackResource[],
   names: readonly string[],
 ): Promise<RestartPlan> {
-  const named = ofType(resources, "MicroVm").filter(({ inputs }) =>
-    names.some((name) => name === inputs["name"]),
+  const named = selectResources(resources, "MicroVm").filter(({ inputs }) =>
+    names.includes(inputs.name ?? ""),
   );
-  const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one)));
+  const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one.resource)));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const plain = vms.filter(({ member }) => member === undefined);
   const members = vms.filter(({ member }) => member !== undefined);
   const first = plain.length === 0 ? [] : [plain];
   if (members.length === 0) return { stages: first, clusterLines: [] };
-  const [recorded] = ofType(resources, "K0sCluster");
+  const recorded = resources.find((one) => isResource(one, "K0sCluster"));
   if (recorded === undefined) throw unfinished(list(nameList(members)));
   const context = contextOf(recorded.urn);
   const plan = await planMembers(context, recorded, nameList(members));
@@ -151,8 +150,8 @@ async function checkVm(
   resource: StackResource,
 ): Promise<VmToRestart> {
   const context = contextOf(resource.urn);
-  const ofNode = ofType(resources, "K0sNode").find(
-    ({ inputs }) => inputs["name"] === resource.inputs["name"],
+  const ofNode = resources.find(
+    (one) => isResource(one, "K0sNode") && one.inputs.name === resource.inputs.name,
   );
   const recorded =
     ofNode && new RecordedInputsParser("K0sNode", node.inputs).parse(ofNode.urn, ofNode.inputs);
@@ -222,9 +221,6 @@ function stagesOf({ steps }: RolloutPlan, members: readonly VmToRestart[]): VmTo
   }
   return stages;
 }
-
-const ofType = (resources: readonly StackResource[], type: string): StackResource[] =>
-  resources.filter((one) => one.type === `microvm:index:${type}`);
 
 const stoppedBySite = ({ urn }: StackResource): ProviderError =>
   new ProviderError(

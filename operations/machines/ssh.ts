@@ -18,10 +18,10 @@ import type { SshHop } from "../../contract/resources/config";
 import { withHostPool } from "../stack/hostPool";
 import { findMachineByName } from "../stack/machines";
 import type { VmLocation, MachineAccess } from "../stack/machines";
-import type { StackFlags } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { installRemedy } from "../terminal/programs";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
 const LOGIN_SECONDS = 60;

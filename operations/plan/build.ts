@@ -6,9 +6,11 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
+import type { PulumiRunOutput } from "../pulumi/engine";
 import { eventsBeforeCancellation, parseEngineEventLog } from "../pulumi/events";
 import type { PulumiLog, EngineStep } from "../pulumi/events";
 import { parseSavedPlan, withPlannedSecrets } from "../pulumi/planFile";
+import { ownResourceType } from "../pulumi/resources";
 import { SecretHidingReader, fieldAt } from "../pulumi/values";
 import type { StackFinding } from "../status/findings/finding";
 import { confirmationOfPlan } from "./confirmation";
@@ -39,23 +41,6 @@ import {
   withoutEffectsOfDeadHosts,
 } from "./problems";
 import { startsWithoutState } from "./takeover";
-
-/** What a preview left behind. */
-export interface PulumiRunOutput {
-  /** The engine's event log. */
-  events: string;
-  /** The provider's notices. */
-  notices: string;
-  /** The plan that the engine saved. Empty if the preview failed. */
-  plan: string;
-  /** The end of what the engine wrote to stderr. */
-  stderr: string;
-  exitCode: number;
-  /** The user has interrupted the run. */
-  isCancelled?: boolean;
-  /** The hypervisors that the run has not contacted. */
-  leftOut?: readonly string[];
-}
 
 export interface PreviewResult {
   model: PreviewModel;
@@ -125,7 +110,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
 
 /** The changes that wait for a host look like drift, although nothing was read there. */
 function withoutHosts(log: PulumiLog, hosts: readonly string[] = []): PulumiLog {
-  const steps = log.steps.filter(({ after }) => !hosts.includes(valueText(after?.inputs["host"])));
+  const steps = log.steps.filter(({ after }) => !hosts.includes(valueText(after?.inputs.host)));
   return { ...log, steps };
 }
 
@@ -208,13 +193,13 @@ function newAddOns(steps: readonly EngineStep[]): PlannedAddOn[] {
 function addOnOf({ urn, after }: EngineStep): PlannedAddOn[] {
   const input = (path: string): string => valueText(fieldAt(after?.inputs, path));
   const place = `in namespace ${input("namespace")}`;
-  switch (parseUrn(urn).type) {
-    case "microvm:index:Seed": {
+  switch (ownResourceType({ urn })) {
+    case "Seed": {
       const chart = input("chart.name") || input("chart.url") || input("chart.path");
       const text = `chart ${chart} ${input("chart.version")} ${place}`;
       return [{ name: input("releaseName"), text }];
     }
-    case "microvm:index:FluxControllers":
+    case "FluxControllers":
       return [{ name: "flux", text: `its controllers ${place}` }];
     default:
       return [];
@@ -232,7 +217,7 @@ type Hosts = z.infer<typeof hostsSchema>;
 function withForgottenHosts(log: PulumiLog): PulumiLog {
   const hosts = Object.fromEntries(log.steps.flatMap((step) => Object.entries(hostsIn(step))));
   const steps = log.steps.map((step) => {
-    const host = valueText((step.after ?? step.before)?.inputs["host"]);
+    const host = valueText((step.after ?? step.before)?.inputs.host);
     return hosts[hostNameNow({ hosts }, host)]?.forget === true
       ? { ...step, isForgotten: true }
       : step;
@@ -242,5 +227,5 @@ function withForgottenHosts(log: PulumiLog): PulumiLog {
 
 function hostsIn({ urn, after }: EngineStep): Hosts {
   if (parseUrn(urn).type !== "pulumi:providers:microvm") return {};
-  return hostsSchema.safeParse(parseJson(valueText(after?.inputs["hosts"]))).data ?? {};
+  return hostsSchema.safeParse(parseJson(valueText(fieldAt(after?.inputs, "hosts")))).data ?? {};
 }

@@ -1,11 +1,11 @@
 /** The losses of a plan, to which its `up` is bound. Pure. */
 import { z } from "zod";
-import { parseUrn } from "../../base/urn";
 import { planBasisSchema } from "../../contract/confirmation";
 import type { ConfirmedLosses, ConfirmedRemoval, PlanBasis } from "../../contract/confirmation";
 import { fromJson } from "../../contract/json";
 import type { EngineStep } from "../pulumi/events";
-import { VOLUME_TYPE, isChangeStep, isDeletion, isRetainedStep, isWiped, valueText } from "./plan";
+import { isResource } from "../pulumi/resources";
+import { isChangeStep, isDeletion, isRetainedStep, isWiped, valueText } from "./plan";
 
 const imageNotice = z.object({ kind: z.literal("image"), urn: z.string(), identity: z.string() });
 const basisNotice = planBasisSchema.extend({ kind: z.literal("basis") });
@@ -22,8 +22,11 @@ export function confirmationOfPlan(steps: readonly EngineStep[], notices: string
     .filter((step) => isDeletion(step) && !isRetainedStep(step))
     .map((step) => [step.urn, removalOfStep(step, images.get(step.urn))] as const);
   const wipes = steps
-    .filter((step) => isVolume(step) && isChangeStep(step) && !isDeletion(step) && isWiped(step))
-    .map(({ urn, after }) => [urn, valueText(after?.inputs["wipe"])] as const);
+    .filter(
+      (step) =>
+        isResource(step, "Volume") && isChangeStep(step) && !isDeletion(step) && isWiped(step),
+    )
+    .map(({ urn, after }) => [urn, valueText(after?.inputs.wipe)] as const);
   const parts = lines.flatMap((line) => fromJson(basisNotice, line) ?? []);
   return {
     removals: Object.fromEntries(removals),
@@ -33,11 +36,9 @@ export function confirmationOfPlan(steps: readonly EngineStep[], notices: string
   };
 }
 
-const isVolume = ({ urn }: EngineStep): boolean => parseUrn(urn).type === VOLUME_TYPE;
-
 function removalOfStep(step: EngineStep, image: string | undefined): ConfirmedRemoval {
-  if (!isVolume(step) || step.isForgotten === true) return {};
-  return { onDelete: valueText(step.before?.inputs["onDelete"]), image };
+  if (!isResource(step, "Volume") || step.isForgotten === true) return {};
+  return { onDelete: valueText(step.before?.inputs.onDelete), image };
 }
 
 /** A program reports once for each site. What the plan creates may be in the state of the `up`. */

@@ -1,15 +1,17 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
+import type { ResourceType } from "../../contract/resources";
+import { RESOURCE_DECLARATIONS } from "../../contract/resources/declarations";
 import type { State as VmState } from "../../contract/resources/microVm";
-import { RESOURCES_BY_TOKEN } from "../../provider/resources";
 import type { PulumiLog, ResourceState, EngineStep } from "../pulumi/events";
+import { isResource, ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
 import { HiddenSecret, fieldAt, splitPropertyPath } from "../pulumi/values";
 import type { EngineValueMap } from "../pulumi/values";
 import { diffPropertyValues } from "./differences";
 import type { Drift } from "./model";
-import { VOLUME_RETENTION_TYPE, isChangeStep, valueText, changedStepValues } from "./plan";
+import { isChangeStep, valueText, changedStepValues } from "./plan";
 import { siteKeyField } from "./siteKeys";
 
 /**
@@ -37,7 +39,7 @@ export function findDrift(log: PulumiLog, isWhole: boolean): Drift[] {
 }
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
-const canDrift = ({ urn }: EngineStep): boolean => parseUrn(urn).type !== VOLUME_RETENTION_TYPE;
+const canDrift = (step: EngineStep): boolean => !isResource(step, "VolumeRetention");
 
 /** The outputs that change when a VM boots a system that it had only installed, or switched to. */
 const CHANGED_BY_BOOT: readonly string[] = [
@@ -52,12 +54,12 @@ const CHANGED_BY_BOOT: readonly string[] = [
 /** Whether a VM has restarted into the runner that the last `up` installed, as `restart` does. */
 function hasBootedRecorded({ urn, before, after }: EngineStep): boolean {
   if (before === undefined || after === undefined) return false;
-  const { type } = parseUrn(urn);
+  const type = ownResourceType({ urn });
   const { runner, booted } = before.outputs;
   const now = after.outputs;
-  if (now["runner"] !== runner || now["running"] !== true || now["stale"] !== false) return false;
-  if (type === "microvm:index:K0sNode") return true;
-  return type === "microvm:index:MicroVm" && booted !== runner && now["booted"] === runner;
+  if (now.runner !== runner || now.running !== true || now.stale !== false) return false;
+  if (type === "K0sNode") return true;
+  return type === "MicroVm" && booted !== runner && now.booted === runner;
 }
 
 /** The outputs of a member's `MicroVm` that a rolling change by its `K0sNode` outdates. */
@@ -84,12 +86,16 @@ const CHANGED_BY_NODE: readonly unknown[] = [
  * itself are steps of the plan.
  */
 function isRecordedByNode({ urn, after }: EngineStep, refreshes: readonly EngineStep[]): boolean {
-  const { type, name } = parseUrn(urn);
-  if (type !== "microvm:index:MicroVm" || after === undefined) return false;
-  const node = refreshes.find((one) => one.urn.endsWith(`microvm:index:K0sNode::${name}`));
+  if (!isResource({ urn }, "MicroVm") || after === undefined) return false;
+  const { name } = parseUrn(urn);
+  const node = refreshes.find(
+    (one) => isResource(one, "K0sNode") && parseUrn(one.urn).name === name,
+  );
   const recorded = node?.before?.outputs;
-  if (recorded === undefined || node?.after?.outputs["pending"] !== "") return false;
-  return ["runner", "running", "stale"].every((key) => recorded[key] === after.outputs[key]);
+  if (recorded === undefined || node?.after?.outputs.pending !== "") return false;
+  return (["runner", "running", "stale"] as const).every(
+    (key) => recorded[key] === after.outputs[key],
+  );
 }
 
 type Found = Omit<Drift, "isConsequence">;
@@ -108,7 +114,7 @@ function isConsequence({ resource, path }: Found, reported: readonly Found[]): b
 const keyOf = ({ resource, path }: Found): string => JSON.stringify([resource, path]);
 
 /** Our resources in the cluster that Flux takes over. */
-const IN_CLUSTER: readonly string[] = ["Seed", "GitSeed", "FluxControllers", "FluxHandOver"];
+const IN_CLUSTER: readonly ResourceType[] = ["Seed", "GitSeed", "FluxControllers", "FluxHandOver"];
 
 /**
  * The values that show drift. Controllers change the outputs of objects in the cluster all the
@@ -116,7 +122,7 @@ const IN_CLUSTER: readonly string[] = ["Seed", "GitSeed", "FluxControllers", "Fl
  * for which a plugin reads the live values.
  */
 function valuesOf({ urn }: EngineStep, { inputs, outputs }: ResourceState): EngineValueMap {
-  const [, own] = /^microvm:index:(.+)$/.exec(parseUrn(urn).type) ?? [];
+  const own = ownResourceType({ urn });
   return own === undefined || IN_CLUSTER.includes(own) ? inputs : outputs;
 }
 
@@ -157,7 +163,7 @@ function isAddedOutput(refresh: EngineStep, before: ResourceState, path: string)
   const { outputs } = before;
   if (valuesOf(refresh, before) !== outputs || fieldAt(outputs, path) !== undefined) return false;
   const [output = ""] = splitPropertyPath(path);
-  if (outputs[output] === undefined) return true;
+  if (!Object.hasOwn(outputs, output)) return true;
   return !/\[\d+\]$/.test(path) && !isMapOfObjects(refresh, output);
 }
 
@@ -166,17 +172,20 @@ function isAddedOutput(refresh: EngineStep, before: ResourceState, path: string)
  * refresh copies it to the outputs.
  */
 function isEcho(refresh: EngineStep, after: ResourceState, path: string): boolean {
-  const resource = RESOURCES_BY_TOKEN.get(parseUrn(refresh.urn).type);
-  if (resource === undefined || valuesOf(refresh, after) !== after.outputs) return false;
+  const type = ownResourceType(refresh);
+  if (type === undefined || valuesOf(refresh, after) !== after.outputs) return false;
   const [key = ""] = splitPropertyPath(path);
   // It is also an output during a move, which the plan has as a step.
   if (key === "movedFrom") return true;
-  return key in resource.inputs.shape && !(key in resource.outputs.shape);
+  const { inputs, outputs } = RESOURCE_DECLARATIONS[type];
+  return key in inputs.shape && !(key in outputs.shape);
 }
 
 /** Whether the keys of this output name real objects. Those of `verdicts` name our own checks. */
-function isMapOfObjects({ urn }: EngineStep, output: string): boolean {
-  const schema: unknown = RESOURCES_BY_TOKEN.get(parseUrn(urn).type)?.outputs.shape[output];
+function isMapOfObjects(step: EngineStep, output: string): boolean {
+  const type = ownResourceType(step);
+  const shape: Record<string, unknown> = type ? RESOURCE_DECLARATIONS[type].outputs.shape : {};
+  const schema = shape[output];
   const plain = schema instanceof z.ZodDefault ? schema.unwrap() : schema;
   return plain instanceof z.ZodRecord && output !== "verdicts";
 }

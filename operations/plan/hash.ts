@@ -10,7 +10,10 @@ import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
 import type { FluxLoss, FluxNotice } from "../../contract/fluxPlan";
+import type { ResourceType } from "../../contract/resources";
 import type { EngineStep } from "../pulumi/events";
+import { ownResourceType } from "../pulumi/resources";
+import type { ResourceProperty } from "../pulumi/resources";
 import { canonicalJson, isEngineValueMap } from "../pulumi/values";
 import type { LogValue, EngineValueMap } from "../pulumi/values";
 import {
@@ -27,10 +30,10 @@ import {
 const VERSION = "2";
 
 /** Inputs that decide only about a warning or a refusal. Plans of older releases lack them. */
-const WARNING_INPUTS: Readonly<Record<string, readonly string[]>> = {
-  "microvm:index:Hypervisor": ["memoryLimitMiB", "stoppedVms", "virtualIp"],
-  "microvm:index:K0sCluster": ["dataVolumes"],
-  "microvm:index:K0sNode": ["nameservers", "mounts"],
+const WARNING_INPUTS: { [T in ResourceType]?: ResourceProperty<T>[] } = {
+  Hypervisor: ["memoryLimitMiB", "stoppedVms", "virtualIp"],
+  K0sCluster: ["dataVolumes"],
+  K0sNode: ["nameservers", "mounts"],
 };
 
 export interface PlanHash {
@@ -72,7 +75,8 @@ function whatHappens(step: EngineStep): string | undefined {
   const { after } = step;
   const op = plannedOperation(step);
   const { type } = parseUrn(step.urn);
-  const ofWarnings = WARNING_INPUTS[type] ?? [];
+  const own = ownResourceType(step);
+  const ofWarnings: string[] = (own && WARNING_INPUTS[own]) ?? [];
   const left = [...(CHECKOUT_SPECIFIC_INPUTS[type] ?? []), ...ofWarnings];
   if (isCreateStep(step) || isImportStep(step)) {
     const inputs = without(left, after?.inputs ?? {});

@@ -1,6 +1,6 @@
 /** The losses of hypervisors before and after a plan. Pure. */
-import { parseUrn } from "../../base/urn";
 import type { EngineStep } from "../pulumi/events";
+import { isResource } from "../pulumi/resources";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
 import { assessHostLosses, worsenedHostLosses } from "../stack/hostLoss/losses";
 import type { PlannedHostLoss, HostLoss } from "../stack/hostLoss/losses";
@@ -24,8 +24,8 @@ export function hostLossesOfPlan(
   const remaining = steps.filter((step) => !isDeletion(step));
   const formerNames = new Map(
     existing
-      .filter(({ urn }) => parseUrn(urn).type === "microvm:index:Hypervisor")
-      .map(({ before, after }) => [after?.inputs["host"], before?.inputs["host"]]),
+      .filter((one) => isResource(one, "Hypervisor"))
+      .map(({ before, after }) => [after?.inputs.host, before?.inputs.host]),
   );
   return worsenedHostLosses(losses(existing, "before"), losses(remaining, "after"), (name) => {
     const former = formerNames.get(name);

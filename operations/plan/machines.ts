@@ -1,16 +1,15 @@
 /** What happens to each machine: one row for each VM and each hypervisor of the stack. Pure. */
-import { parseUrn } from "../../base/urn";
 import type { PackageChange } from "../../contract/notices";
+import type { ResourceType } from "../../contract/resources";
 import { vmHostAndSizeText } from "../../contract/sizes";
 import type { PulumiLog, EngineStep } from "../pulumi/events";
+import { isResource, ownResourceType } from "../pulumi/resources";
+import type { ResourceProperty } from "../pulumi/resources";
 import { summarizeError } from "../pulumi/summary";
 import { fieldAt } from "../pulumi/values";
 import type { PlannedMachine, MachineEffect } from "./model";
 import type { RunNotices } from "./notices";
 import {
-  K0S_NODE_TYPE,
-  MICRO_VM_TYPE,
-  VOLUME_TYPE,
   deletionOutcome,
   isCreateStep,
   isDeletion,
@@ -21,20 +20,15 @@ import {
 } from "./plan";
 import { isReadFailure } from "./problems";
 
-const CLOSURE = "microvm:index:NixClosure";
-const SYSTEM = "microvm:index:NixosSystem";
-const HYPERVISOR = "microvm:index:Hypervisor";
-const REBOOT = "microvm:index:HypervisorReboot";
-
 /** The name of the input that has the machine's name. */
-const NAME_OF: Readonly<Record<string, string>> = {
-  [MICRO_VM_TYPE]: "name",
-  [K0S_NODE_TYPE]: "name",
-  [CLOSURE]: "name",
-  [VOLUME_TYPE]: "vm",
-  [SYSTEM]: "host",
-  [HYPERVISOR]: "host",
-  [REBOOT]: "host",
+const NAME_OF: { [T in ResourceType]?: ResourceProperty<T> } = {
+  MicroVm: "name",
+  K0sNode: "name",
+  NixClosure: "name",
+  Volume: "vm",
+  NixosSystem: "host",
+  Hypervisor: "host",
+  HypervisorReboot: "host",
 };
 
 /** The resources of one machine. */
@@ -95,12 +89,12 @@ function partsOf({ steps, refreshes }: PulumiLog): Map<string, Parts> {
   );
   const read = refreshes.filter(({ urn }) => !former.has(urn));
   for (const step of [...steps, ...read]) {
-    const { type } = parseUrn(step.urn);
-    const input = NAME_OF[type];
+    const type = ownResourceType(step);
+    const input = type && NAME_OF[type];
     if (input === undefined) continue;
     const inputs = step.after?.inputs ?? step.before?.inputs ?? {};
     const name = valueText(inputs[input]);
-    const host = valueText(inputs["host"]);
+    const host = valueText(inputs.host);
     const kind = input === "host" ? "hypervisor" : "VM";
     const key = keyOf({ kind, name });
     const parts = machines.get(key) ?? { name, kind, host, steps: [], urns: new Set() };
@@ -123,7 +117,7 @@ function verdictOf(parts: Parts, log: PulumiLog, notices: RunNotices, isWhole: b
     return { effect: "blocked", reason: failure?.what ?? failed.text };
   }
   // The reboot comes after the switch, and has the larger effect.
-  const reboot = stepOf(parts, REBOOT);
+  const reboot = stepOf(parts, "HypervisorReboot");
   const plan = reboot && notices.plans.get(reboot.urn);
   if (plan?.effect === "reboot") return { effect: plan.effect, reason: plan.reason };
   const verdict = parts.kind === "VM" ? ofVm(parts, notices) : ofHypervisor(parts, notices);
@@ -132,11 +126,11 @@ function verdictOf(parts: Parts, log: PulumiLog, notices: RunNotices, isWhole: b
   return verdict.effect === "nothing" && !isPlanned ? ENDED : verdict;
 }
 
-const stepOf = ({ steps }: Parts, type: string): EngineStep | undefined =>
-  steps.find(({ urn }) => parseUrn(urn).type === type);
+const stepOf = ({ steps }: Parts, type: ResourceType): EngineStep | undefined =>
+  steps.find((step) => isResource(step, type));
 
 function ofVm(parts: Parts, notices: RunNotices): Verdict | undefined {
-  const step = stepOf(parts, MICRO_VM_TYPE);
+  const step = stepOf(parts, "MicroVm");
   if (step === undefined) return undefined;
   if (isCreateStep(step)) return created(step, parts, notices);
   const verdict = planned(step, notices);
@@ -148,8 +142,8 @@ function ofVm(parts: Parts, notices: RunNotices): Verdict | undefined {
 
 /** A host that gets or loses the key `system` is neither new nor removed. */
 function ofHypervisor(parts: Parts, notices: RunNotices): Verdict | undefined {
-  const host = stepOf(parts, HYPERVISOR);
-  const step = stepOf(parts, SYSTEM) ?? host;
+  const host = stepOf(parts, "Hypervisor");
+  const step = stepOf(parts, "NixosSystem") ?? host;
   if (step === undefined) return undefined;
   const stays = host !== undefined && !isCreateStep(host) && !isDeletion(host);
   if (stays && isDeletion(step)) return { effect: "nothing", reason: deletionOutcome(step).fate };
@@ -158,7 +152,7 @@ function ofHypervisor(parts: Parts, notices: RunNotices): Verdict | undefined {
 
 /** The plan of a cluster member comes from its K0sNode, which changes the VM. */
 function ofMember({ urns }: Parts, { plans }: RunNotices): Verdict | undefined {
-  const urn = [...urns].find((one) => parseUrn(one).type === K0S_NODE_TYPE && plans.has(one));
+  const urn = [...urns].find((one) => isResource({ urn: one }, "K0sNode") && plans.has(one));
   return urn === undefined ? undefined : plans.get(urn);
 }
 
@@ -182,7 +176,7 @@ function created({ urn, found, after }: EngineStep, parts: Parts, notices: RunNo
   const hardware = { vcpu: input("hardwareParts.vcpu"), memory: input("hardwareParts.memory") };
   const reason =
     parts.kind === "VM" ? vmHostAndSizeText(parts.host, input("address"), hardware) : plan?.reason;
-  const isOnlyChecked = parts.kind === "hypervisor" && stepOf(parts, SYSTEM) === undefined;
+  const isOnlyChecked = parts.kind === "hypervisor" && stepOf(parts, "NixosSystem") === undefined;
   const general = isOnlyChecked ? "it is checked, and keeps its system" : "it is new in the site";
   return { effect: "create", reason: reason ?? general };
 }
@@ -192,7 +186,7 @@ const ENDED: Verdict = { effect: "unknown", reason: "the preview ended before th
 
 function planned(step: EngineStep, notices: RunNotices): Verdict {
   const plan = notices.plans.get(step.urn);
-  const isVm = parseUrn(step.urn).type === MICRO_VM_TYPE;
+  const isVm = isResource(step, "MicroVm");
   if (isDeletion(step)) {
     const reason =
       step.isForgotten === true || isRetainedStep(step)

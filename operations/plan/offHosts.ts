@@ -1,29 +1,10 @@
 /** Hypervisors that are off: which of them a run leaves out, and what the user is told. */
-import { siteFilesByStack } from "../../base/stackFiles";
 import { ownCommand } from "../../contract/commands";
-import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
-import type { SiteModel } from "../../site/model";
-import { loadStackSite, findStackSiteFile } from "../../site/stack";
-import type { StackSite } from "../../site/stack";
 import { CONTINUE_ON_ERROR } from "../pulumi/options";
-import { bareStackName } from "../terminal/target";
+import { tryLoadSiteModel } from "../stack/site";
 import type { StackFlags } from "../terminal/target";
 import type { PreviewModel, PlanProblem } from "./model";
-
-/** Finds the site file without Pulumi. */
-export function tryFindStackSite({ directory, stack }: StackFlags): StackSite | undefined {
-  const name = bareStackName(stack);
-  return unlessThrown(() =>
-    findStackSiteFile(directory, name, siteFilesByStack(directory).get(name)),
-  );
-}
-
-/** Reads the site file without Pulumi. Undefined if there is none, or if it has errors. */
-export function tryLoadSiteModel(flags: StackFlags): SiteModel | undefined {
-  const site = tryFindStackSite(flags);
-  return site && unlessThrown(() => loadStackSite(site))?.model;
-}
 
 /**
  * The hypervisors with `maintenance` or `forget` in the site file, also by their former names. The

@@ -1,9 +1,11 @@
 /** The planned changes: of resources, of volumes, and what is deleted. Pure. */
 import { parseUrn } from "../../base/urn";
 import { parseJson } from "../../contract/json";
+import type { ResourceType } from "../../contract/resources";
 import { releaseRemovalText } from "../../contract/resources/seed";
 import { formatSize } from "../../contract/sizes";
-import type { ResourceState, EngineStep } from "../pulumi/events";
+import type { StepProperties, ResourceState, EngineStep } from "../pulumi/events";
+import { isResource, ownResourceType } from "../pulumi/resources";
 import { isComponentUrn, urnLabel } from "../pulumi/urn";
 import {
   HiddenSecret,
@@ -17,11 +19,6 @@ import type { LogValue, EngineValueMap } from "../pulumi/values";
 import { diffPropertyValues } from "./differences";
 import type { ResourceChange, ChangedPath, ResourceCounts, Deletion, VolumeChange } from "./model";
 import { siteKeyField } from "./siteKeys";
-
-export const VOLUME_TYPE = "microvm:index:Volume";
-export const MICRO_VM_TYPE = "microvm:index:MicroVm";
-export const K0S_NODE_TYPE = "microvm:index:K0sNode";
-export const VOLUME_RETENTION_TYPE = "microvm:index:VolumeRetention";
 
 /** Operations that change nothing. `discard` forgets an object that an earlier run has read. */
 export const NO_CHANGE_OPS: readonly string[] = ["same", "read", "discard"];
@@ -116,7 +113,7 @@ export function listResourceChanges(steps: readonly EngineStep[]): ResourceChang
         // It repeats what the volumes show.
         .filter(({ path }) => !path.startsWith("dataVolumes"))
         // The model has them in `uncoveredClaims`, and they are no drift.
-        .filter(({ isIntended }) => isIntended || parseUrn(step.urn).type !== VOLUME_RETENTION_TYPE)
+        .filter(({ isIntended }) => isIntended || !isResource(step, "VolumeRetention"))
         .flatMap((change) => displayed(step, change));
       return { urn: step.urn, resource: urnLabel(step.urn), op: plannedOperation(step), paths };
     })
@@ -167,19 +164,26 @@ export function listPlannedDeletions(steps: readonly EngineStep[]): Deletion[] {
 
 function rankOf({ step, losesData }: { step: EngineStep; losesData: boolean }): number {
   if (losesData) return 0;
-  const rank = [VOLUME_TYPE, MICRO_VM_TYPE].indexOf(parseUrn(step.urn).type);
-  return rank === -1 ? 3 : 1 + rank;
+  if (isResource(step, "Volume")) return 1;
+  return isResource(step, "MicroVm") ? 2 : 3;
 }
 
 type Fate = Omit<Deletion, "resource">;
 
-function endWithCluster({ urn }: EngineStep, steps: readonly EngineStep[]): Fate | undefined {
-  const inside = /^microvm:index:(Seed|GitSeed|Flux|LoadBalancer|VolumeRetention)/;
-  const isInside = inside.test(parseUrn(urn).type);
+const INSIDE_CLUSTER: readonly ResourceType[] = [
+  "Seed",
+  "GitSeed",
+  "FluxControllers",
+  "FluxHandOver",
+  "FluxWatch",
+  "LoadBalancer",
+  "VolumeRetention",
+];
+
+function endWithCluster(step: EngineStep, steps: readonly EngineStep[]): Fate | undefined {
+  const isInside = isResource(step, ...INSIDE_CLUSTER);
   const ends = (one: EngineStep): boolean =>
-    parseUrn(one.urn).type === "microvm:index:K0sCluster" &&
-    isDeletion(one) &&
-    !isRetainedStep(one);
+    isResource(one, "K0sCluster") && isDeletion(one) && !isRetainedStep(one);
   const fate = "it ends with the cluster; its data is on the volumes of the members";
   return isInside && steps.some(ends) ? { fate, losesData: false } : undefined;
 }
@@ -190,7 +194,7 @@ function takeoverOf({ before }: EngineStep, steps: readonly EngineStep[]): Fate 
   if (onDelete !== "retain") return undefined;
   const heir = steps.find(
     ({ found, after }) =>
-      found === "kept" && after?.inputs["host"] === host && after?.inputs["image"] === image,
+      found === "kept" && after?.inputs.host === host && after?.inputs.image === image,
   );
   return heir && { fate: `${urnLabel(heir.urn)} takes over its image`, losesData: false };
 }
@@ -202,37 +206,37 @@ export const isRetainedStep = ({ before }: EngineStep): boolean =>
 /** What remains of a deleted resource. */
 export function deletionOutcome(step: EngineStep): Fate {
   const inputs = step.before?.inputs ?? {};
-  const { type } = parseUrn(step.urn);
+  const type = ownResourceType(step);
   if (isRetainedStep(step))
     return { fate: "it only leaves the state (retainOnDelete)", losesData: false };
   // A forgotten member is still removed from the cluster.
-  if (step.isForgotten === true && type !== K0S_NODE_TYPE) {
+  if (step.isForgotten === true && type !== "K0sNode") {
     return { fate: "it leaves the state; the host is not contacted", losesData: false };
   }
-  if (type === VOLUME_TYPE) return fateOfVolume(inputs);
-  if (type !== "microvm:index:Seed") return { fate: FATES[type] ?? "", losesData: false };
-  const then = releaseRemovalText(step.before?.outputs["owner"], inputs["adopter"] !== undefined);
+  if (type === "Volume") return fateOfVolume(inputs);
+  if (type !== "Seed") return { fate: (type && FATES[type]) ?? "", losesData: false };
+  const then = releaseRemovalText(step.before?.outputs.owner, inputs.adopter !== undefined);
   return { fate: `the release leaves the state; ${then}`, losesData: false };
 }
 
 const FLUX_STAYS = "Flux is not uninstalled, and still applies its source";
 
-const FATES: Readonly<Record<string, string>> = {
-  [MICRO_VM_TYPE]: "the VM is stopped and removed",
-  "microvm:index:NixosSystem": "the host keeps its system",
-  "microvm:index:HypervisorReboot": "nothing changes on the host",
-  "microvm:index:Hypervisor": "the host is released",
-  "microvm:index:NixClosure": "its store paths may be collected",
-  [K0S_NODE_TYPE]: "the member leaves the cluster",
-  "microvm:index:K0sCluster": "k0s stops on all members",
-  [VOLUME_RETENTION_TYPE]: "retained volumes stay so; new ones go with their claims",
-  "microvm:index:LoadBalancer": "the pool and the policy go, unless Flux applies them",
-  "microvm:index:GitSeed": "the repository stays in Gitea",
-  "microvm:index:FluxControllers": FLUX_STAYS,
-  "microvm:index:FluxHandOver": FLUX_STAYS,
+const FATES: Partial<Record<ResourceType, string>> = {
+  MicroVm: "the VM is stopped and removed",
+  NixosSystem: "the host keeps its system",
+  HypervisorReboot: "nothing changes on the host",
+  Hypervisor: "the host is released",
+  NixClosure: "its store paths may be collected",
+  K0sNode: "the member leaves the cluster",
+  K0sCluster: "k0s stops on all members",
+  VolumeRetention: "retained volumes stay so; new ones go with their claims",
+  LoadBalancer: "the pool and the policy go, unless Flux applies them",
+  GitSeed: "the repository stays in Gitea",
+  FluxControllers: FLUX_STAYS,
+  FluxHandOver: FLUX_STAYS,
 };
 
-function fateOfVolume({ onDelete, image }: EngineValueMap): Fate {
+function fateOfVolume({ onDelete, image }: StepProperties): Fate {
   const path = valueText(image);
   switch (onDelete) {
     case "delete":
@@ -247,12 +251,12 @@ function fateOfVolume({ onDelete, image }: EngineValueMap): Fate {
 /** The volumes that only leave the state: their images stay where they are. */
 export function listKeptVolumes(steps: readonly EngineStep[]): string[] {
   return steps
-    .filter((step) => parseUrn(step.urn).type === VOLUME_TYPE && isDeletion(step))
+    .filter((step) => isResource(step, "Volume") && isDeletion(step))
     .filter(
       (step) =>
         step.isForgotten === true ||
         isRetainedStep(step) ||
-        step.before?.inputs["onDelete"] === "retain",
+        step.before?.inputs.onDelete === "retain",
     )
     .map(({ urn }) => urnLabel(urn));
 }
@@ -260,24 +264,24 @@ export function listKeptVolumes(steps: readonly EngineStep[]): string[] {
 /** The claims that the refresh has found with a volume that is not retained yet. */
 export function uncoveredField(steps: readonly EngineStep[]): { uncoveredClaims?: string[] } {
   const uncoveredClaims = steps
-    .filter((step) => parseUrn(step.urn).type === VOLUME_RETENTION_TYPE && step.op === "update")
-    .flatMap(({ before }) => before?.outputs["uncovered"] ?? [])
+    .filter((step) => isResource(step, "VolumeRetention") && step.op === "update")
+    .flatMap(({ before }) => before?.outputs.uncovered ?? [])
     .map(valueText);
   return uncoveredClaims.length === 0 ? {} : { uncoveredClaims };
 }
 
 export function listVolumeChanges(steps: readonly EngineStep[]): VolumeChange[] {
   return steps
-    .filter((step) => parseUrn(step.urn).type === VOLUME_TYPE && isChangeStep(step))
+    .filter((step) => isResource(step, "Volume") && isChangeStep(step))
     .flatMap((step) => {
       const inputs = step.after?.inputs ?? step.before?.inputs ?? {};
       const text = volumeText(step, inputs);
       if (text === "") return [];
       const isDeleted = isDeletion(step);
       const losesData = isDeleted ? deletionOutcome(step).losesData : isWiped(step);
-      const volume = `${valueText(inputs["vm"])}.${valueText(inputs["name"])}`;
+      const volume = `${valueText(inputs.vm)}.${valueText(inputs.name)}`;
       const isNew = isCreateStep(step) || isImportStep(step);
-      const host = valueText(inputs["host"]);
+      const host = valueText(inputs.host);
       return [{ volume, host, text, isDeleted, losesData, ...(isNew && { isNew }) }];
     });
 }
@@ -285,7 +289,7 @@ export function listVolumeChanges(steps: readonly EngineStep[]): VolumeChange[] 
 /** Whether an existing image is erased. Unless the provider has looked, a new `wipe` counts. */
 export function isWiped(step: EngineStep): boolean {
   if (step.found !== undefined) return step.found === "erased";
-  if (isCreateStep(step)) return step.after?.inputs["wipe"] !== undefined;
+  if (isCreateStep(step)) return step.after?.inputs.wipe !== undefined;
   return changedStepValues(step).some(({ path, after }) => path === "wipe" && after !== undefined);
 }
 
@@ -299,15 +303,15 @@ function newVolumeText(step: EngineStep, size: string): string {
 const sizeText = (mib: LogValue | undefined): string =>
   typeof mib === "number" ? formatSize(mib) : valueText(mib);
 
-function volumeText(step: EngineStep, inputs: EngineValueMap): string {
+function volumeText(step: EngineStep, inputs: StepProperties): string {
   if (isDeletion(step)) return deletionOutcome(step).fate;
-  const size = sizeText(inputs["sizeMiB"]);
+  const size = sizeText(inputs.sizeMiB);
   if (isCreateStep(step)) return newVolumeText(step, size);
-  if (isImportStep(step)) return `the existing image ${valueText(inputs["image"])} is taken over`;
+  if (isImportStep(step)) return `the existing image ${valueText(inputs.image)} is taken over`;
   const parts = changedStepValues(step).flatMap(({ path, before, after, isIntended }) => {
     if (!isIntended || INCIDENTAL.includes(path) || path === "wipe") return [];
     // The line of the VM describes its move.
-    if (path === "host" && inputs["movedFrom"] !== undefined) return [];
+    if (path === "host" && inputs.movedFrom !== undefined) return [];
     if (path === "sizeMiB") return [`grows from ${sizeText(before)} to ${size}`];
     const key = siteKeyField(step, path).siteKey ?? path;
     return [`${key} changes from ${valueText(before) || "none"} to ${valueText(after) || "none"}`];

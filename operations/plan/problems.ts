@@ -9,6 +9,7 @@ import { UNREAD_CAUSES } from "../../contract/notices";
 import type { FailureNotice } from "../../contract/notices";
 import { plain as withoutColors } from "../pulumi/events";
 import type { EngineDiagnostic, PulumiLog } from "../pulumi/events";
+import { isResource } from "../pulumi/resources";
 import { isComponentUrn, isOwnUrn, isUserKubernetesUrn, urnLabel } from "../pulumi/urn";
 import type { PlanProblem, PreviewModel, UnreadHost } from "./model";
 import type { RunNotices } from "./notices";
@@ -118,8 +119,8 @@ const NO_API = /^(configured Kubernetes cluster|Cluster) is unreachable/;
 /** Whether the site stops the API before or after this run. */
 const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
   steps
-    .filter(({ urn }) => urnLabel(urn).startsWith("ClusterApi "))
-    .some(({ before, after }) => [before, after].some((one) => one?.inputs["stopped"] === true));
+    .filter((step) => isResource(step, "ClusterApi"))
+    .some(({ before, after }) => [before, after].some((one) => one?.inputs.stopped === true));
 
 /** The plan as the program logs it, and as older releases did. */
 function loggedLines(notice: FluxNotice): string[] {
@@ -172,7 +173,7 @@ export function listUnreadableHosts(log: PulumiLog, notices: RunNotices): Unread
   for (const { urn, after } of log.refreshes.filter(isNotRead)) {
     const failure = notices.failures.find((one) => one.urn === urn);
     const text = failure?.what ?? after?.initErrors[0] ?? "";
-    const host = failure?.host ?? valueText(after?.inputs["host"]);
+    const host = failure?.host ?? valueText(after?.inputs.host);
     add(host, urn, text, failure?.remedy ?? "");
   }
   return [...hosts.values()]

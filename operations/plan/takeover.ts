@@ -3,13 +3,13 @@
  * state. But if the state is only in another backend, two states then undo each other's changes.
  */
 import { COLLEAGUE_DOCS_LINK } from "../../base/remedies";
-import { parseUrn } from "../../base/urn";
 import { ownCommand } from "../../contract/commands";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { shortList } from "../../contract/plural";
 import type { EngineStep } from "../pulumi/events";
+import { isResource } from "../pulumi/resources";
 import { failUsage } from "../terminal/errors";
-import { askInterruptibly } from "../terminal/question";
+import { ask } from "../terminal/question";
 import { bareStackName } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { PreviewModel } from "./model";
@@ -24,7 +24,7 @@ const REMEDY =
 
 /** Whether the plan has hypervisors, and the state has none. */
 export function startsWithoutState(steps: readonly EngineStep[]): boolean {
-  const hosts = steps.filter(({ urn }) => parseUrn(urn).type === "microvm:index:Hypervisor");
+  const hosts = steps.filter((one) => isResource(one, "Hypervisor"));
   return hosts.length > 0 && hosts.every(isCreateStep);
 }
 
@@ -45,10 +45,7 @@ export async function askToTakeOverVms(
   const what = `the hosts have VMs of ${name} that its state lacks: ${vms}`;
   if (!mayAsk) failUsage(`${what}; --yes does not take them over`, REMEDY);
   terminal.note(`This backend may be the wrong one: ${what}.`);
-  const answer = await askInterruptibly(
-    `Only if the state is lost, type ${name} to take them over: `,
-    REMEDY,
-  );
+  const answer = await ask(`Only if the state is lost, type ${name} to take them over: `, REMEDY);
   if (answer !== name) terminal.note(`Nothing was changed.\n  ${REMEDY}`);
   return answer === name;
 }

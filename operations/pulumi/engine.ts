@@ -1,41 +1,78 @@
-/** Runs `pulumi preview` or `up`. Only the user can read the files of its output. */
+/** Runs `pulumi preview`, `up` or `destroy`, and records it in files that only the user reads. */
 import type { ChildProcess } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { makePrivateDirectory, removePrivateDirectory } from "../../base/privateDirectory";
+import { ADVICE_FILE_ENV } from "../../base/adviceFile";
+import { sweepPrivateDirectories, withPrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
+import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import type { ConfirmedLosses } from "../../contract/confirmation";
+import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../contract/copies";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import { DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
-import type { PulumiRunOutput } from "../plan/build";
+import { CLAIMS_PENDING_ENV, LOCK_HOLDER_ENV, MACHINES_ONLY_ENV } from "../../contract/recovery";
+import { followAdviceFile } from "../terminal/advice";
 import { forwardSignals } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import { writeLossConfirmation } from "./confirmation";
 import { optionsForCommand } from "./options";
+import { withoutEngineProxy } from "./proxy";
 import { startPulumi } from "./runner";
+import type { PulumiOptions } from "./runner";
 import { watchUnreachableHosts } from "./silences";
 
-interface RunOptions {
-  /** The user's project. */
-  directory: string;
-  stack: string;
+/** What a command tells the program and the provider. They read it from their environment. */
+export interface RunSettings {
+  /** Objects of the user's program that exist in the cluster are taken over. */
+  adoptsObjects?: boolean;
+  /** Only VMs are created or started. Nothing touches the cluster. */
+  isMachinesOnly?: boolean;
+  /** Some claims get their data later, so Flux's health checks may fail. */
+  areClaimsPending?: boolean;
+  /** The command that holds the cluster's lock. The run shares it. */
+  lockHolder?: string | undefined;
+  /** Of a copy of the site. */
+  lease?: { holder: string; expires: string } | undefined;
+}
+
+export interface EngineTarget extends StackFlags {
+  settings?: RunSettings;
+}
+
+export interface EngineRun extends EngineTarget, Pick<PulumiOptions, "onStart"> {
   /** More arguments for Pulumi. */
   args: readonly string[];
   /** The hypervisors that this run does not contact. */
   leftOut?: readonly string[];
+  /** The losses that the run may cause. Default: all. */
+  confirmation?: ConfirmedLosses;
   /** Called once for each hypervisor that does not answer, as soon as that is known. */
   onSilence?: (host: string, what: string) => void;
 }
 
-interface UpOptions extends RunOptions {
-  /** The losses that the run may cause. */
-  confirmation: ConfirmedLosses;
-  /** Gets Pulumi's process as soon as it has started. */
-  onStart?: ((engine: ChildProcess) => void) | undefined;
+/** What a run has left behind. */
+export interface PulumiRunOutput {
+  /** The engine's event log. */
+  events: string;
+  /** The provider's notices. */
+  notices: string;
+  /** The plan that the engine saved. Empty if the preview failed. */
+  plan: string;
+  /** The end of what the engine wrote to stderr. */
+  stderr: string;
+  exitCode: number;
+  /** The user has interrupted the run. */
+  isCancelled?: boolean;
+  /** The hypervisors that the run has not contacted. */
+  leftOut?: readonly string[];
 }
 
 /** Shows a run from its event log, until Pulumi has finished. */
 export type Follower = (eventLog: string, finished: Promise<Finished>) => Promise<void>;
+
+/** In place of a follower, Pulumi's own output goes to the terminal, or as a log to stderr. */
+type Display = Follower | "own output" | "log";
 
 /** With these options, the user asks for Pulumi's own output. */
 const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-))/;
@@ -44,83 +81,101 @@ const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-)
 const MAX_LINES = 40;
 
 /** Runs `pulumi preview`, and returns its events, notices and saved plan. */
-export function runPulumiPreview(options: RunOptions, follow: Follower): Promise<PulumiRunOutput> {
-  const command = ["preview", "--diff", "--color=never", "--non-interactive"];
-  // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
-  // Pulumi then also prints them to stdout.
-  const args = optionsForCommand("preview", options.args);
-  return record(
-    { ...options, args },
-    "discard",
-    (plan) => [...command, `--save-plan=${plan}`, "--show-secrets"],
-    follow,
-  );
-}
+export const runPulumiPreview = (run: EngineRun, follow: Follower): Promise<PulumiRunOutput> =>
+  runEngine("preview", { ...run, args: optionsForCommand("preview", run.args) }, follow);
 
-/** Runs `pulumi up` without its display of the stack outputs, which would hide its errors. */
-export function runPulumiUp(options: UpOptions, follow: Follower): Promise<PulumiRunOutput> {
-  const command = ["up", "--yes", "--skip-preview", "--non-interactive", "--suppress-outputs"];
-  const args = optionsForCommand("up", options.args);
-  if (args.some((word) => OF_OUTPUT.test(word))) {
-    // A closed pipe would kill Pulumi, so it writes directly only to a terminal.
-    const output = process.stdout.isTTY && process.stderr.isTTY ? "inherit" : "text";
-    return record({ ...options, args }, output, () => command);
-  }
-  return record({ ...options, args }, "text", () => [...command, "--color=never"], follow);
-}
-
-async function record(
-  {
-    directory,
-    stack,
-    args,
-    confirmation,
-    leftOut = [],
-    onSilence,
-    onStart,
-  }: RunOptions & Partial<UpOptions>,
-  output: "discard" | "inherit" | "text",
-  command: (planFile: string) => string[],
-  follow?: Follower,
+/** Runs `pulumi up` with the user's options. */
+export function runPulumiUp(
+  run: EngineRun & { confirmation: ConfirmedLosses },
+  follow: Follower,
 ): Promise<PulumiRunOutput> {
-  const place = makePrivateDirectory(tmpdir());
-  const events = join(place, "events");
-  const notices = join(place, "notices");
-  const plan = join(place, "plan");
-  try {
-    for (const file of [events, notices, plan]) writeFileSync(file, "", { mode: 0o600 });
-    const log = [`--event-log=${events}`, `--stack=${stack}`];
-    const env = {
-      ...process.env,
-      PULUMI_DEBUG_COMMANDS: "true",
-      [NOTICES_FILE_ENV]: notices,
-      [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
-      // Only an `up` has a confirmation. Its survey comes after its changes.
-      ...(confirmation ? writeLossConfirmation(place, confirmation) : { [DATA_SURVEY_ENV]: "1" }),
-    };
-    const words = [...command(plan), ...log, ...args];
-    const pulumi = startPulumi(words, { cwd: directory, env, output });
-    onStart?.(pulumi.child);
+  const args = optionsForCommand("up", run.args);
+  if (!args.some((word) => OF_OUTPUT.test(word))) return runEngine("up", { ...run, args }, follow);
+  return runEngine("up", { ...run, args: ["--color=auto", ...args] }, "own output");
+}
+
+/**
+ * The files of the run are in a private directory, which is also Pulumi's TMPDIR, because plugins
+ * leave credentials there. The directory of a killed command goes with the next one.
+ */
+export function runEngine(
+  command: "preview" | "up" | "destroy",
+  run: EngineRun,
+  display: Display,
+): Promise<PulumiRunOutput & { ended: Finished }> {
+  sweepPrivateDirectories();
+  const record = async (directory: string) => {
+    const file = (name: RunFile): string => join(directory, name);
+    const read = (name: RunFile): string => readFileSync(file(name), "utf8");
+    for (const name of RECORDINGS) writeFileSync(file(name), "", { mode: 0o600 });
+    const isPreview = command === "preview";
+    // The event log contains no secrets. The plan does, so that a changed secret changes the hash.
+    // Pulumi then also prints them to stdout. Its display of stack outputs would hide its errors.
+    const options = isPreview
+      ? ["--diff", `--save-plan=${file("plan")}`, "--show-secrets"]
+      : ["--yes", "--skip-preview", "--suppress-outputs"];
+    const pulumi = startPulumi(run, [command, ...options, `--event-log=${file("events")}`], {
+      args: run.args,
+      env: engineVariables(run, directory, isPreview),
+      output: isPreview ? "discard" : chooseOutput(display),
+      onStart: run.onStart,
+    });
+    const finished = pulumi.finished.finally(followAdviceFile(file("advice")));
     const isCancelled = forwardSignals(pulumi.child);
-    if (follow === undefined) {
-      pulumi.child.stdout?.on("data", (text: string) => process.stdout.write(text));
-      pulumi.child.stderr?.on("data", (text: string) => process.stderr.write(text));
-    }
-    await Promise.all([
-      follow?.(events, pulumi.finished),
-      onSilence && watchUnreachableHosts(notices, pulumi.finished, onSilence),
+    const [ended] = await Promise.all([
+      finished,
+      typeof display === "function"
+        ? display(file("events"), finished)
+        : copyOutput(pulumi.child, display),
+      run.onSilence && watchUnreachableHosts(file("notices"), finished, run.onSilence),
     ]);
-    const { code, stderr } = await pulumi.finished;
-    const read = (file: string): string => readFileSync(file, "utf8");
-    const files = { events: read(events), notices: read(notices), plan: read(plan) };
-    const lastLines = stderr.split("\n").slice(-MAX_LINES).join("\n");
     return {
-      ...files,
-      stderr: lastLines,
-      exitCode: code < 0 ? 1 : code,
+      events: read("events"),
+      notices: read("notices"),
+      plan: read("plan"),
+      stderr: ended.stderr.split("\n").slice(-MAX_LINES).join("\n"),
+      exitCode: ended.code < 0 ? 1 : ended.code,
       isCancelled: isCancelled(),
+      ended,
     };
-  } finally {
-    removePrivateDirectory(place);
-  }
+  };
+  return withPrivateDirectory(record, tmpdir());
+}
+
+const RECORDINGS = ["events", "notices", "plan"] as const;
+type RunFile = (typeof RECORDINGS)[number] | "advice";
+
+function engineVariables(
+  { settings = {}, leftOut = [], confirmation }: EngineRun,
+  directory: string,
+  isPreview: boolean,
+): NodeJS.ProcessEnv {
+  const { adoptsObjects, isMachinesOnly, areClaimsPending, lockHolder, lease } = settings;
+  return {
+    ...withoutEngineProxy(process.env),
+    TMPDIR: directory,
+    // `--event-log` is a hidden option.
+    PULUMI_DEBUG_COMMANDS: "true",
+    [ADVICE_FILE_ENV]: join(directory, "advice"),
+    [NOTICES_FILE_ENV]: join(directory, "notices"),
+    [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
+    // The survey of an `up` comes after its changes, from the command itself.
+    ...(isPreview && { [DATA_SURVEY_ENV]: "1" }),
+    ...(confirmation && writeLossConfirmation(directory, confirmation)),
+    ...(adoptsObjects && { [ADOPT_OBJECTS_ENV]: "1" }),
+    ...(isMachinesOnly && { [MACHINES_ONLY_ENV]: "true" }),
+    ...(areClaimsPending && { [CLAIMS_PENDING_ENV]: "1" }),
+    ...(lockHolder && { [LOCK_HOLDER_ENV]: lockHolder }),
+    ...(lease && { [COPY_HOLDER_ENV]: lease.holder, [COPY_EXPIRES_ENV]: lease.expires }),
+  };
+}
+
+/** A closed pipe would kill Pulumi, so it writes directly only to a terminal. */
+const chooseOutput = (display: Display): "inherit" | "text" =>
+  display === "own output" && process.stdout.isTTY && process.stderr.isTTY ? "inherit" : "text";
+
+function copyOutput({ stdout, stderr }: ChildProcess, display: "own output" | "log"): undefined {
+  const target = display === "log" ? process.stderr : process.stdout;
+  stdout?.on("data", (text: string) => target.write(text));
+  if (display === "own output") stderr?.on("data", (text: string) => process.stderr.write(text));
 }

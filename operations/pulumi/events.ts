@@ -6,14 +6,15 @@ import { z } from "zod";
 import { unescapeEngineText } from "../../base/printable";
 import { fromJson } from "../../contract/json";
 import type { HostLeftoverKind } from "../../contract/notices";
+import type { RawProperties } from "./resources";
 import { compareUrn, isHelperProviderUrn, isOwnUrn } from "./urn";
 import { SecretHidingReader } from "./values";
-import type { EngineValueMap } from "./values";
+import type { LogValue, EngineValueMap } from "./values";
 
 const properties = z
   .record(z.string(), z.unknown())
   .nullish()
-  .transform((map) => map ?? {});
+  .transform((map): RawProperties<unknown> => map ?? {});
 const stateSchema = z
   .object({
     urn: z.string().default(""),
@@ -63,12 +64,14 @@ const eventSchema = z.object({
 });
 export type EngineEvent = z.infer<typeof eventSchema>;
 
+export type StepProperties = RawProperties<LogValue>;
+
 export interface ResourceState {
   id: string;
   /** Options of the resource that decide about its deletion. */
   options: EngineValueMap;
-  inputs: EngineValueMap;
-  outputs: EngineValueMap;
+  inputs: StepProperties;
+  outputs: StepProperties;
   /** Why the provider could not read the resource or complete it. */
   initErrors: string[];
 }
@@ -228,3 +231,7 @@ function state(raw: RawState, reader: SecretHidingReader): ResourceState | undef
   const outputs = reader.map(raw.outputs);
   return { id, options: { protect, retainOnDelete }, initErrors, inputs, outputs };
 }
+
+/** The steps that a run has begun, with their values as the engine has written them. */
+export const listPlannedSteps = (eventLog: string): RawStep[] =>
+  parseEngineEvents(eventLog).flatMap((event) => event.resourcePreEvent?.metadata ?? []);

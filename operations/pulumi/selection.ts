@@ -1,17 +1,17 @@
 /** The only place that asks Pulumi which stack is selected. */
-import { z } from "zod";
 import { siteFilesByStack, stacksWithSettings } from "../../base/stackFiles";
 import { pulumiProjectCommand } from "../../contract/commands";
+import { isLockOrMarker } from "../../contract/copies";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
 import { findStackSiteFile } from "../../site/stack";
-import { isLockOrMarker } from "../lock/markers";
 import { setAdviceTarget } from "../terminal/advice";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import { requirePulumiProject, bareStackName } from "../terminal/target";
 import type { StackPlace, StackFlags } from "../terminal/target";
 import { PULUMI_NOT_LOGGED_IN } from "./access";
 import { pulumiStdout } from "./runner";
+import { listStackNames } from "./stacks";
 
 const NOT_SELECTED = /no stack selected/;
 
@@ -47,16 +47,12 @@ async function defaultStack(directory: string, needsState: boolean): Promise<str
 /** The stack that `pulumi stack select` has chosen for this clone. Throws if there is none. */
 export async function readSelectedStack(directory: string): Promise<string> {
   const args = ["stack", "--show-name", "--fully-qualify-stack-names"];
-  return withoutDefaultOrganization((await pulumiStdout(directory, args)).trim());
+  return withoutDefaultOrganization((await pulumiStdout({ directory }, args)).trim());
 }
 
 async function backendStacks(directory: string): Promise<string[]> {
-  const args = ["stack", "ls", "--json", "--fully-qualify-stack-names"];
-  const listed: unknown = JSON.parse(await pulumiStdout(directory, args));
-  const stacks = z.array(z.object({ name: z.string() })).parse(listed);
-  return stacks
-    .map(({ name }) => withoutDefaultOrganization(name))
-    .filter((name) => !isLockOrMarker(name));
+  const names = await listStackNames(directory, { args: ["--fully-qualify-stack-names"] });
+  return names.map(withoutDefaultOrganization).filter((name) => !isLockOrMarker(name));
 }
 
 /**

@@ -13,7 +13,8 @@ import { CliError, EXIT } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import { STACK_LOCK_REMEDY } from "./access";
-import { readProjectName, tryPulumi } from "./runner";
+import { readProjectName } from "./config";
+import { tryPulumi } from "./runner";
 
 const loginSchema = z.object({ url: z.string() });
 const lockSchema = z.object({ pid: z.number(), username: z.string(), hostname: z.string() });
@@ -40,7 +41,7 @@ async function findLockDirectory({ directory, stack }: StackFlags): Promise<stri
   if (project === undefined) return undefined;
   const url =
     process.env["PULUMI_BACKEND_URL"] ||
-    fromJson(loginSchema, (await tryPulumi(directory, ["whoami", "--json"])) ?? "")?.url;
+    fromJson(loginSchema, (await tryPulumi({ directory }, ["whoami", "--json"])) ?? "")?.url;
   const path = /^file:\/\/([^?]*)/.exec(url ?? "")?.[1]?.replace(/^~/, () => homedir());
   if (path === undefined) return undefined;
   return resolve(directory, path, ".pulumi/locks/organization", project, bareStackName(stack));

@@ -1,8 +1,7 @@
 /** What the URNs of a preview stand for. Pure. */
 import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import { COMPONENT_PREFIX } from "../../contract/components";
-
-const OWN = "microvm:index:";
+import { OWN_TOKEN_PREFIX } from "./resources";
 
 const NATURAL = new Intl.Collator("en", { numeric: true });
 
@@ -11,7 +10,7 @@ export const compareUrn = (a: { urn: string }, b: { urn: string }): number =>
   NATURAL.compare(a.urn, b.urn) || Number(a.urn > b.urn) - Number(a.urn < b.urn);
 
 /** A resource of our provider. */
-export const isOwnUrn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN);
+export const isOwnUrn = (urn: string): boolean => parseUrn(urn).type.startsWith(OWN_TOKEN_PREFIX);
 
 /** A resource of the plugin `kubernetes` that the user's own program has added. */
 export const isUserKubernetesUrn = (urn: string): boolean =>
@@ -39,7 +38,7 @@ export function isHelperProviderUrn(urn: string): boolean {
 export function urnLabel(urn: string): string {
   if (urn === "") return "";
   const { type, name } = parseUrn(urn);
-  if (type.startsWith(OWN)) return `${type.slice(OWN.length)} ${name}`;
+  if (type.startsWith(OWN_TOKEN_PREFIX)) return `${type.slice(OWN_TOKEN_PREFIX.length)} ${name}`;
   return isComponentUrn(urn)
     ? `component ${type.slice(COMPONENT_PREFIX.length)} ${name}`
     : `${type} ${name}`;

@@ -2,25 +2,26 @@
 import { isDeepStrictEqual } from "node:util";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand } from "../../contract/commands";
-import { LOCK_HOLDER_ENV } from "../../contract/recovery";
 import { withJobLock } from "../lock/jobLock";
-import { watchState } from "../pulumi/runner";
-import { readSiteModel, siteFile } from "../stack/site";
+import { watchState } from "../pulumi/stacks";
+import { loadSiteModel } from "../stack/site";
+import { openSiteAccess, withSiteHosts } from "../stack/siteHosts";
+import type { SiteAccess } from "../stack/siteHosts";
 import { readRecordedState } from "../stack/state";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { confirmByTypingName } from "../terminal/question";
 import { bareStackName } from "../terminal/target";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { findSiteLosses } from "./losses";
 import { planRecovery } from "./plan";
 import type { RecoveryOptions, RecoveryPlan } from "./plan";
 import { formatRecoveryPlan } from "./planText";
-import { changedSincePlan, requireSameSite, withChildVariable } from "./runs";
-import { openSiteToRecover, refuseAnsweringVms, surveySite, withSiteHosts } from "./site";
-import type { SiteToRecover } from "./site";
+import { changedSincePlan, requireSameSite } from "./runs";
+import { refuseAnsweringVms, surveySite } from "./site";
 import { withStackForRecovery } from "./stack";
 import { carryOutRecovery } from "./steps";
 
@@ -35,26 +36,26 @@ export function recoverCommand(
   options: RecoverFlags,
 ): Promise<ExitCode> {
   return withStackForRecovery(flags, async (keepStack) => {
-    const model = readSiteModel(terminal, await siteFile(flags.directory, flags.stack));
+    const model = await loadSiteModel(terminal, flags);
     if (model.copies !== undefined) {
       failUsage("a copy is not recovered, but made anew", `See: ${ownCommand("copy --help")}`);
     }
     return runInterruptibly(async (signal) => {
-      const site = await openSiteToRecover({ terminal, flags, model, signal });
+      const site = await openSiteAccess({ terminal, flags, model, signal });
       return withPrivateDirectory((scratch) => recover(site, { ...options, scratch }, keepStack));
     });
   });
 }
 
 async function recover(
-  site: SiteToRecover,
+  site: SiteAccess,
   options: RecoverFlags & { scratch: string },
   keepStack: () => Promise<void>,
 ): Promise<ExitCode> {
   const { terminal, flags, signal } = site;
   const name = bareStackName(flags.stack);
   const requireSameState = await watchState(flags, "recover");
-  const state = await readRecordedState(terminal, flags.directory, flags.stack);
+  const state = await readRecordedState(terminal, flags);
   const plan = await terminal.during("looking at the hosts and the backups", () =>
     withSiteHosts(site, async (context) => {
       const made = await planRecovery(context, site, state, options);
@@ -89,15 +90,14 @@ async function recover(
 
 /** The runs of Pulumi in the work share the lock. */
 function withClusterLocked<T>(
-  site: SiteToRecover,
-  work: (site: SiteToRecover) => Promise<T>,
+  site: SiteAccess,
+  work: (site: SiteAccess) => Promise<T>,
 ): Promise<T> {
   return withSiteHosts(site, (context) => {
     const { clusterLock } = context.pool;
     return clusterLock.hold(
       context,
-      ({ signal }) =>
-        withChildVariable(LOCK_HOLDER_ENV, clusterLock.holder, () => work({ ...site, signal })),
+      ({ signal }) => work({ ...site, signal, lockHolder: clusterLock.holder }),
       "recover",
     );
   });
@@ -105,7 +105,7 @@ function withClusterLocked<T>(
 
 /** A host, a VM or the quorum can have come back while the question was open. */
 async function requireSameLosses(
-  site: SiteToRecover,
+  site: SiteAccess,
   state: StackState | undefined,
   plan: RecoveryPlan,
   { lostDisk = [] }: RecoveryOptions,

@@ -9,7 +9,7 @@ import { quorumSize } from "../../clients/k0s/members";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
-import { CliError, EXIT } from "../terminal/errors";
+import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost, SurveyedMember } from "./cluster/survey";
 
 export interface PlacedVm {
@@ -50,10 +50,6 @@ export interface SiteLosses {
   /** The VMs that the site leaves on a forgotten host. */
   unreplaced: PlacedVm[];
   isClusterLost: boolean;
-}
-
-export function refuseRecovery(what: string, remedy: string): never {
-  throw new CliError(`${what}; nothing was changed`, EXIT.blocked, remedy);
 }
 
 /** `lostDisks`: the hosts of which the user says that their disk is lost. */

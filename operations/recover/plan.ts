@@ -14,14 +14,16 @@ import {
 } from "../backups/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
 import { evaluateFlake } from "../stack/site";
+import type { SiteAccess } from "../stack/siteHosts";
 import type { StackState } from "../stack/state";
 import { readTreeOffline } from "../stack/tree";
-import type { Terminal } from "../terminal/terminal";
+import { refuseRecovery } from "../terminal/errors";
+import { silentTerminal } from "../terminal/terminal";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { planClaimsForRecovery } from "./claimPlan";
 import { surveyVolumes } from "./cluster/volumes";
 import type { SurveyedVolume } from "./cluster/volumes";
-import { findSiteLosses, refuseRecovery, requireReplaceableCluster } from "./losses";
+import { findSiteLosses, requireReplaceableCluster } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { observeClaimFacts } from "./observeClaims";
 import type { KnownVolumes } from "./observeClaims";
@@ -34,7 +36,6 @@ import {
   refuseWithoutLostCluster,
 } from "./refusals";
 import { refuseAnsweringVms, surveySite } from "./site";
-import type { SiteToRecover } from "./site";
 
 export interface RecoveryOptions {
   /** The file or the name of a backup of the cluster. Default: the newest one that is found. */
@@ -67,7 +68,7 @@ interface Damage extends Pick<RecoveryPlan, "survey" | "losses" | "record"> {
 /** Undefined if nothing is lost. `scratch`: a private directory, which gets the backup. */
 export async function planRecovery(
   context: Context,
-  site: SiteToRecover,
+  site: SiteAccess,
   state: StackState | undefined,
   options: RecoveryOptions & { scratch: string },
 ): Promise<RecoveryPlan | undefined> {
@@ -100,7 +101,7 @@ export async function planRecovery(
 
 async function observeDamage(
   context: Context,
-  site: SiteToRecover,
+  site: SiteAccess,
   state: StackState | undefined,
   { lostDisk = [] }: RecoveryOptions,
 ): Promise<Damage> {
@@ -129,7 +130,7 @@ function refuseUnfitRequest(model: SiteModel, damage: Damage, options: RecoveryO
 
 /** The GitOps tree has the addresses of the stores, and their keys. */
 async function prepareBackupSearch(
-  { model, flags, signal }: SiteToRecover,
+  { model, flags, signal }: SiteAccess,
   { scratch, skipUnreadable }: RecoveryOptions & { scratch: string },
 ): Promise<BackupSearch> {
   const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
@@ -145,8 +146,8 @@ async function prepareBackupSearch(
 }
 
 /** The caller shows the progress, and the previews show the warnings. */
-async function refuseBrokenFlake({ terminal, flags, model }: SiteToRecover): Promise<void> {
-  const quiet: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
+async function refuseBrokenFlake({ terminal, flags, model }: SiteAccess): Promise<void> {
+  const quiet = silentTerminal(terminal);
   await evaluateFlake(quiet, flags.directory, model);
 }
 

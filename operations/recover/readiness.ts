@@ -10,7 +10,7 @@ import type { Context } from "../../provider/lifecycle/resource";
 import { collectHostDemand } from "../../provider/resources/hypervisor/demand";
 import type { SiteModel } from "../../site/model";
 import { runHostCheck } from "../stack/hostChecks";
-import { refuseRecovery } from "./losses";
+import { refuseRecovery } from "../terminal/errors";
 import type { SiteLosses } from "./losses";
 
 export async function refuseCrowdedHosts(

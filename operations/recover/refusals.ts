@@ -2,9 +2,8 @@
 import { ownCommand } from "../../contract/commands";
 import { stopsApi } from "../../contract/stoppedCluster";
 import type { SiteModel } from "../../site/model";
-import { CliError, EXIT } from "../terminal/errors";
+import { CliError, EXIT, refuseRecovery } from "../terminal/errors";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
-import { refuseRecovery } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { unreadHostRemedy } from "./site";
 

@@ -3,76 +3,57 @@ import { parseUrn } from "../../base/urn";
 import { ownCommand } from "../../contract/commands";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { shortList } from "../../contract/plural";
+import type { RecoveryRecord } from "../../contract/recovery";
 import { makePreviewReport } from "../deploy/preview";
 import type { Reported } from "../deploy/preview";
-import { isMessageInPlan, isPlanEmpty, showPlanOrRefuse } from "../deploy/up";
-import type { OnEngineStart } from "../lock/jobLock";
-import { problemsOfUp } from "../plan/build";
-import { chooseProgressOutput, followProgress } from "../plan/progress/follow";
-import { formatFailedRun } from "../plan/report/failure";
+import { runPlan, isPlanEmpty, showPlanOrRefuse } from "../deploy/up";
 import { lostData } from "../plan/report/overview";
 import { allowVmTakeover } from "../plan/takeover";
-import { runPulumiUp } from "../pulumi/engine";
+import type { RunSettings } from "../pulumi/engine";
+import type { OnPulumiStart } from "../pulumi/runner";
 import { urnLabel } from "../pulumi/urn";
 import { readSiteQuietly } from "../stack/site";
+import type { SiteAccess } from "../stack/siteHosts";
 import { CliError, EXIT } from "../terminal/errors";
-import type { SiteToRecover } from "./site";
+import type { RecoveryPlan } from "./plan";
 
 export const CONTINUE_RECOVERY = "Correct that, and repeat this command to continue.";
 
-export interface RecoveryRun {
-  args?: string[];
-  /** A restored cluster has objects that later commits have removed. Their volumes are retained. */
-  mayPrune: boolean;
-  onStart: OnEngineStart | undefined;
+/** A recovery that the user has confirmed. Each of its steps takes this. */
+export interface Recovery extends SiteAccess {
+  plan: RecoveryPlan;
+  record: RecoveryRecord;
+  onStart: OnPulumiStart | undefined;
 }
 
-/** Sets a variable for each program that the work starts. */
-export async function withChildVariable<T>(
-  name: string,
-  value: string,
-  work: () => Promise<T>,
-): Promise<T> {
-  process.env[name] = value;
-  try {
-    return await work();
-  } finally {
-    Reflect.deleteProperty(process.env, name);
-  }
-}
-
-/** Previews, and runs `pulumi up` bound to that plan. Returns whether that had changes. */
-export async function runRecoveryUp(site: SiteToRecover, run: RecoveryRun): Promise<boolean> {
-  const { terminal, flags, signal } = site;
-  const { args = [] } = run;
+/** Previews, and runs `pulumi up` bound to that plan. `args`: further options for both. */
+export async function runRecoveryUp(
+  recovery: Recovery,
+  settings: RunSettings = {},
+  args: readonly string[] = [],
+): Promise<"changed" | "unchanged"> {
+  const { terminal, flags, signal, lockHolder, record, onStart } = recovery;
+  const target = { ...flags, settings: { ...settings, lockHolder } };
   signal.throwIfAborted();
-  const plan = await makePreviewReport(terminal, flags, args, ownCommand("recover"));
-  await requireSameSite(site);
+  const plan = await makePreviewReport(terminal, target, args, ownCommand("recover"));
+  await requireSameSite(recovery);
   if (plan.hash === undefined || plan.refusals.length > 0) {
     showPlanOrRefuse(terminal, plan, "");
     throw new CliError("the recovery has stopped at this preview", EXIT.blocked, CONTINUE_RECOVERY);
   }
-  if (isPlanEmpty(plan)) return false;
-  refuseUnlistedLosses(plan, run.mayPrune);
+  if (isPlanEmpty(plan)) return "unchanged";
+  // A restored cluster has objects that later commits have removed. Their volumes are retained.
+  const mayPrune = record.isClusterReplaced;
+  refuseUnlistedLosses(plan, mayPrune);
 
-  const { savedPlan, model, leftOut } = plan;
-  const progress = followProgress(chooseProgressOutput(terminal), savedPlan, {
-    isKnown: (message) => isMessageInPlan(model, message),
-    planned: model.changes.map(({ urn }) => urn),
-  });
   signal.throwIfAborted();
-  const confirmation = allowVmTakeover(plan.confirmation);
-  const options = { ...flags, args, leftOut, confirmation, onStart: run.onStart };
-  const recording = await runPulumiUp(options, progress);
-  if (recording.exitCode === 0) return model.changes.length > 0;
-  const problems = problemsOfUp({ ...recording, plan: savedPlan });
-  if (problems.length > 0) {
-    terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
-  }
+  const allowed = { ...plan, confirmation: allowVmTakeover(plan.confirmation) };
+  const { exitCode } = await runPlan(terminal, { ...target, args, onStart }, allowed);
+  if (exitCode === 0) return plan.model.changes.length > 0 ? "changed" : "unchanged";
   throw new CliError("the recovery has stopped", EXIT.failed, CONTINUE_RECOVERY);
 }
 
-export async function requireSameSite({ terminal, flags, model }: SiteToRecover): Promise<void> {
+export async function requireSameSite({ terminal, flags, model }: SiteAccess): Promise<void> {
   if (JSON.stringify(await readSiteQuietly(terminal, flags)) === JSON.stringify(model)) return;
   throw changedSincePlan("the site");
 }

@@ -5,12 +5,13 @@ import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { tryReadFile } from "../../base/files";
 import { findProjectFile } from "../../base/project";
-import { pulumiStdout, stackOption, stackSecrets, tryPulumi } from "../pulumi/runner";
-import { isLoggedInToPulumi, listPulumiStackNames } from "../setup/init/stack";
+import { stackSecrets } from "../pulumi/config";
+import { pulumiStdout, tryPulumi } from "../pulumi/runner";
+import { listStackNames } from "../pulumi/stacks";
+import { isLoggedInToPulumi } from "../setup/init/stack";
 import { failUsage } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
-import { withChildVariable } from "./runs";
 
 /**
  * Runs the work with a stack, which it creates if the backend lacks it. Without a login, the
@@ -20,25 +21,27 @@ export function withStackForRecovery<T>(
   flags: StackFlags,
   work: (keep: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
-  const { directory, stack } = flags;
+  const { directory } = flags;
   const hasLogin = isLoggedInToPulumi() || hasOwnBackend(directory);
   const local = `file://${homedir()}`;
   const withStack = async (): Promise<T> => {
     let isTemporary = await createIfMissing(flags);
     try {
       // Otherwise, a wrong passphrase would look like wrong keys of the store.
-      await stackSecrets(directory, stack);
+      await stackSecrets(flags);
       return await work(async () => {
         isTemporary = false;
-        if (!hasLogin) await pulumiStdout(directory, ["login", local]);
+        if (!hasLogin) await pulumiStdout({ directory }, ["login", local]);
       });
     } finally {
       // Without --force, Pulumi removes only an empty stack.
-      const remove = ["stack", "rm", "--yes", "--preserve-config", ...stackOption(stack)];
-      if (isTemporary) await tryPulumi(directory, remove);
+      if (isTemporary) await tryPulumi(flags, ["stack", "rm", "--yes", "--preserve-config"]);
     }
   };
-  return hasLogin ? withStack() : withChildVariable("PULUMI_BACKEND_URL", local, withStack);
+  if (hasLogin) return withStack();
+  // Stands in for a login, so it holds for the whole process.
+  process.env["PULUMI_BACKEND_URL"] = local;
+  return withStack().finally(() => delete process.env["PULUMI_BACKEND_URL"]);
 }
 
 const hasOwnBackend = (directory: string): boolean =>
@@ -47,7 +50,7 @@ const hasOwnBackend = (directory: string): boolean =>
 /** Lists the stacks first: `stack init` replaces a state in S3 that it cannot read. */
 async function createIfMissing({ directory, stack }: StackFlags): Promise<boolean> {
   const name = bareStackName(stack);
-  if ((await listPulumiStackNames(directory, [])).map(bareStackName).includes(name)) return false;
+  if ((await listStackNames(directory)).map(bareStackName).includes(name)) return false;
   const settings = `Pulumi.${name}.yaml`;
   if (!existsSync(join(directory, settings))) {
     failUsage(
@@ -56,7 +59,7 @@ async function createIfMissing({ directory, stack }: StackFlags): Promise<boolea
     );
   }
   const provider = `--secrets-provider=${readSecretsProvider(join(directory, settings))}`;
-  await pulumiStdout(directory, ["stack", "init", "--no-select", provider, ...stackOption(stack)]);
+  await pulumiStdout({ directory, stack }, ["stack", "init", "--no-select", provider]);
   return true;
 }
 

@@ -4,11 +4,13 @@
  * encrypted.
  */
 import { z } from "zod";
-import { parseUrn } from "../../base/urn";
 import { parseJson } from "../../contract/json";
+import type { ResourceType } from "../../contract/resources";
+import { isResource, ownResourceType } from "../pulumi/resources";
+import type { ResourceProperty } from "../pulumi/resources";
 
 const PROVIDER = "pulumi:providers:microvm";
-const OF_MACHINES = [
+const OF_MACHINES: readonly ResourceType[] = [
   "Hypervisor",
   "HypervisorReboot",
   "NixosSystem",
@@ -47,9 +49,9 @@ export interface StateRepair {
   cluster: string | undefined;
 }
 
-const ownKind = ({ type, custom }: Resource): string | undefined =>
-  custom ? /^microvm:index:(\w+)$/.exec(type)?.[1] : undefined;
-const inputText = ({ inputs }: Resource, key: string): string => {
+const ownKind = (one: Resource): ResourceType | undefined =>
+  one.custom ? ownResourceType(one) : undefined;
+const inputText = ({ inputs }: Resource, key: ResourceProperty | "hosts"): string => {
   const value = inputs?.[key];
   return typeof value === "string" ? value : "";
 };
@@ -84,14 +86,14 @@ function isLost(one: Resource, repair: StateRepair, removed: ReadonlySet<string>
     if (removed.has(one.provider?.replace(/::[^:]*$/, "") ?? "")) return true;
     // The provider of another cluster does not depend on ours.
     const isOfCluster = (urn: string): boolean =>
-      removed.has(urn) && parseUrn(urn).type === "microvm:index:K0sCluster";
+      removed.has(urn) && isResource({ urn }, "K0sCluster");
     return one.type === "pulumi:providers:kubernetes" && (one.dependencies ?? []).some(isOfCluster);
   }
   if (repair.endsCluster && !OF_MACHINES.includes(kind)) return true;
   if (repair.lostHosts.includes(inputText(one, "host"))) return true;
   const vm = inputText(one, kind === "Volume" ? "vm" : "name");
   return (
-    ["Volume", "NixClosure", "MicroVm", "K0sNode"].includes(kind) && repair.lostVms.includes(vm)
+    isResource(one, "Volume", "NixClosure", "MicroVm", "K0sNode") && repair.lostVms.includes(vm)
   );
 }
 

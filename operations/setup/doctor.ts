@@ -67,7 +67,7 @@ function findingOf(error: unknown, otherRemedy: string): DoctorFinding {
 async function findSite(flags: DoctorFlags, stack?: string): Promise<StackSite | undefined> {
   if (flags.site !== undefined) return siteFromArg(flags, flags.site);
   if (stack === undefined) return undefined;
-  return siteFile(flags.directory, stack, undefined, () => undefined);
+  return siteFile({ ...flags, stack }, () => undefined);
 }
 
 /** What the site needs, here and on its hosts. */

@@ -191,7 +191,7 @@ async function finish(
   const isManaged = (host: NewHost): boolean =>
     model.hypervisors.some(({ name, system }) => name === host.name && system !== undefined);
   const kept = hosts
-    .filter((host) => !isManaged(host) && !host.facts.claims.isManaged)
+    .filter((host) => !isManaged(host) && !host.facts.tenancies.isManaged)
     .map((host) => ({
       ...host,
       networks: model.hypervisors.find(({ name }) => name === host.name)?.networks,
@@ -212,7 +212,7 @@ async function finish(
     kept,
     pin,
   });
-  const select = (name: string) => tryPulumi(directory, ["stack", "select", `--stack=${name}`]);
+  const select = (name: string) => tryPulumi({ directory, stack: name }, ["stack", "select"]);
   const selected = previous && (await select(previous)) !== undefined ? previous : stack;
   if (failures.length > 0) {
     throw new CliError(

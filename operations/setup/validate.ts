@@ -115,10 +115,11 @@ async function findSite(
   terminal: Terminal,
   flags: ValidateFlags,
 ): Promise<{ found: StackSite; ofStack?: StackFlags }> {
-  const { directory, stack, site } = flags;
+  const { stack, site } = flags;
   if (site !== undefined && !stack) return { found: siteFromArg(flags, site) };
   const ofStack = await resolveStack(flags, { needsState: false });
-  const found = await siteFile(directory, ofStack.stack, site, (error) => {
+  if (site !== undefined) return { found: siteFromArg(ofStack, site), ofStack };
+  const found = await siteFile(ofStack, (error) => {
     const why = errorText(error).split("\n", 1).join("");
     terminal.note(`The secrets of ${ofStack.stack} are not checked without its state (${why})`);
   });

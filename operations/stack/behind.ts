@@ -6,12 +6,14 @@ import type { NewerCommit } from "../../clients/git/behind";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { unlessThrown } from "../../contract/errors";
 import { isApiStopped } from "../../provider/lifecycle/stoppedApi";
+import { isResource } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { K0S_CLUSTER_TYPE, openStackCluster } from "./cluster";
+import { openStackCluster } from "./cluster";
 import { readSiteModel, siteFile } from "./site";
 import type { StackHosts } from "./stackHosts";
-import type { StackFlags, StackState } from "./state";
+import type { StackState } from "./state";
 
 /**
  * Throws unless the checkout may remove these objects. A newer site may use or protect them.
@@ -32,17 +34,17 @@ export async function refuseOutdatedCheckout(
 
 async function findNewer(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   stackHosts: StackHosts,
   state: StackState,
 ): Promise<NewerCommit | undefined> {
-  const site = await siteFile(directory, stack).catch(() => undefined);
+  const site = await siteFile(flags).catch(() => undefined);
   const model = site && unlessThrown(() => readSiteModel(terminal, site));
   if (model?.copy !== undefined) return undefined;
   const tree = model?.gitOps?.tree;
   const paths = { siteFile: site?.file, tree: tree?.directory };
   const newer = await findNewerCommit(paths, state.declared ?? []);
-  const hasCluster = state.resources.some(({ type }) => type === K0S_CLUSTER_TYPE);
+  const hasCluster = state.resources.some((one) => isResource(one, "K0sCluster"));
   if (newer !== undefined || tree === undefined || !hasCluster) return newer;
   if (state.config.cluster === undefined || isApiStopped(stackHosts)) return undefined;
   const { context } = openStackCluster(terminal, stackHosts, state);

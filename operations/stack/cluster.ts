@@ -1,13 +1,14 @@
 /** The cluster of a stack, for commands that do something to it. */
 import { ownCommand } from "../../contract/commands";
 import type { Context } from "../../provider/lifecycle/resource";
+import { resourceToken, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { StackHosts } from "./stackHosts";
 import { withStackHosts } from "./state";
-import type { StackFlags, StackState } from "./state";
+import type { StackState } from "./state";
 
-export const K0S_CLUSTER_TYPE = "microvm:index:K0sCluster";
 const WORK_SECONDS = 3600;
 
 export interface StackCluster {
@@ -55,11 +56,10 @@ export function openStackCluster(
  */
 export function clusterIdentityInState({ resources, config, prefix }: StackState) {
   if (config.cluster === undefined) throw noClusterError();
-  const found = resources.find(({ type }) => type === K0S_CLUSTER_TYPE);
-  const caFingerprint = found?.outputs["caFingerprint"];
+  const [found] = selectResources(resources, "K0sCluster");
   return {
-    urn: found?.urn ?? `${prefix}${K0S_CLUSTER_TYPE}::cluster`,
-    caFingerprint: typeof caFingerprint === "string" ? caFingerprint : undefined,
+    urn: found?.resource.urn ?? `${prefix}${resourceToken("K0sCluster")}::cluster`,
+    caFingerprint: found?.outputs.caFingerprint,
   };
 }
 

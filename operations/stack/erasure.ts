@@ -1,21 +1,21 @@
 /** `destroy --erase` and `purge --erase`: the erasure of onDestroy.ts, without the engine. */
 import { ProviderError } from "../../base/errors";
 import { stackOwnership } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { pulumiProjectCommand } from "../../contract/commands";
 import { inputs } from "../../contract/resources/hypervisor";
 import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
 import type { Context } from "../../provider/lifecycle/resource";
-import { claimedOnDestroy, ownVms } from "../../provider/resources/hypervisor/hostRecords";
+import { recordedOnDestroy, ownVms } from "../../provider/resources/hypervisor/hostRecords";
 import { destroyScope } from "../../provider/resources/hypervisor/onDestroy";
 import {
-  erasureScopeOfClaim,
+  erasureScopeOfTenancy,
   eraseStackData,
   listStack,
 } from "../../provider/resources/hypervisor/stackObjects";
 import type { ErasePaths, Scope } from "../../provider/resources/hypervisor/stackObjects";
 import { requireMachineId } from "../../provider/resources/shared/fields";
+import type { StackResource } from "./stack";
 
 export interface HostData {
   host: string;
@@ -37,7 +37,7 @@ export interface DestroyRequest {
 export async function findStackData(
   context: Context,
   host: string,
-  recorded: { inputs: WireMap; outputs: WireMap } | undefined,
+  recorded: StackResource | undefined,
   { erase, clusters, spared }: DestroyRequest,
 ): Promise<HostData> {
   const facts = await readOpen(context, host);
@@ -46,14 +46,14 @@ export async function findStackData(
     return { host, machineId, scope, erasedBy, listing: await listStack(context, host, scope) };
   };
   const wanted = recorded && inputs.parse(recorded.inputs);
-  const claimed = erasureScopeOfClaim(facts, context.urn);
-  if (wanted?.copyOf !== undefined && claimed.isCopy) return found("provider", claimed);
+  const ofTenancy = erasureScopeOfTenancy(facts, context.urn);
+  if (wanted?.copyOf !== undefined && ofTenancy.isCopy) return found("provider", ofTenancy);
 
   const vms = wanted?.wants.map(({ name }) => name) ?? [];
   const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
   if (context.pool.configOf(host).retired) return found("nobody", scope);
   const stateErases = wanted?.erase !== undefined || wanted?.copyOf !== undefined;
-  if (stateErases && claimedOnDestroy(facts, context.urn) !== "keep") {
+  if (stateErases && recordedOnDestroy(facts, context.urn) !== "keep") {
     return found("provider", { ...destroyScope(wanted), spared });
   }
   if (!erase) return found("nobody", scope);
@@ -61,7 +61,7 @@ export async function findStackData(
     requireReleased(context, host, facts);
     // VMs that only the state lacks keep their data, so their cluster keeps its backups.
     if (ownVms(facts, context.urn).length > 0) return found("command", { ...scope, clusters: [] });
-  } else if (recorded.outputs["machineId"] !== machineId || !hasClaim(context, facts)) {
+  } else if (recorded.outputs.machineId !== machineId || !hasTenancy(context, facts)) {
     throw new ProviderError(
       "foreign",
       `${host}: its machine-id or its claim has changed since the last up; nothing was changed`,
@@ -98,7 +98,7 @@ export async function eraseHostData(context: Context, data: HostData): Promise<s
 }
 
 /** The context has only the stack, and not the URN of its `Hypervisor`. */
-function hasClaim(context: Context, { records }: HostFacts): boolean {
+function hasTenancy(context: Context, { records }: HostFacts): boolean {
   return [...records].some(
     ([key, text]) => key.startsWith("hosts/") && stackOwnership(text, context) === "owned",
   );
@@ -109,9 +109,9 @@ function readOpen(context: Context, host: string): Promise<HostFacts> {
   return context.pool.get(host).read(context);
 }
 
-/** A destroy releases the host. A claim that remains belongs to another state or to a new `up`. */
+/** A destroy releases the host. A tenancy that remains belongs to another state or to a new `up`. */
 function requireReleased(context: Context, host: string, facts: HostFacts): void {
-  if (!hasClaim(context, facts)) return;
+  if (!hasTenancy(context, facts)) return;
   throw new ProviderError(
     "foreign",
     `${host} is in use by this stack, but is not in its state; nothing was erased there`,

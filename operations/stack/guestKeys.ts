@@ -1,13 +1,14 @@
 /** The SSH host key that a VM has already: on its hypervisor, or as far as the state knows. */
 import { ProviderError, errorText } from "../../base/errors";
 import { otherOwnerUrn, refuseOtherOwners, stackOwnership } from "../../base/ownership";
-import { revealSecrets } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { isVmDown } from "../../clients/host/facts/vmFacts";
 import { GuestHostKey, KEY_FORMAT } from "../../contract/guestKey";
 import { VMS_DIRECTORY } from "../../contract/names";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import type { VmModel } from "../../site/model";
+import { resourceToken, selectResources } from "../pulumi/resources";
+import { withRevealedSecrets } from "./stack";
 import type { StackState } from "./state";
 
 const READ_SECONDS = 120;
@@ -34,7 +35,7 @@ export async function findVmHostKey(
   const closed = pool.closed(host);
   if (closed === "forgotten") return { unread: `${host} is ${closed}` };
   if (closed !== undefined) return recorded(state, vm, `${host} is ${closed}`);
-  const urn = `${state.prefix}microvm:index:MicroVm::${vm.name}`;
+  const urn = `${state.prefix}${resourceToken("MicroVm")}::${vm.name}`;
   const call = { urn, deadline: Date.now() + READ_SECONDS * 1000, signal, status: () => undefined };
   let facts: HostFacts;
   try {
@@ -81,16 +82,13 @@ function directoryOf(facts: HostFacts, state: StackState, vm: VmModel, urn: stri
 }
 
 const outputsOf = ({ resources }: StackState, vm: VmModel) =>
-  resources
-    .filter(({ type }) => type === "microvm:index:MicroVm")
-    .map(({ outputs }) => revealSecrets(outputs))
+  selectResources(withRevealedSecrets(resources), "MicroVm")
+    .map(({ outputs }) => outputs)
     .filter(({ name }) => name === vm.name || name === vm.renamedFrom);
 
 /** Throws for an imported VM that the state lacks: it has a key, and only its host knows it. */
 function recorded(state: StackState, vm: VmModel, unread: string): ExistingVmHostKey {
-  const [publicKey] = outputsOf(state, vm).flatMap(
-    ({ guestHostKey }) => (typeof guestHostKey === "string" && guestHostKey) || [],
-  );
+  const [publicKey] = outputsOf(state, vm).flatMap(({ guestHostKey }) => guestHostKey || []);
   if (publicKey !== undefined) return { publicKey, unread };
   if (!vm.import) return { unread };
   throw new Error(`${vm.name} has import: true, and its key cannot be read: ${unread}`);

@@ -1,8 +1,9 @@
 /** How the last run of Pulumi on a stack has ended. */
 import { z } from "zod";
 import { parseJson } from "../../contract/json";
-import { pulumiStdout, stackOption, tryPulumi } from "../pulumi/runner";
-import type { StackFlags } from "./state";
+import { pulumiStdout } from "../pulumi/runner";
+import { exportState } from "../pulumi/stacks";
+import type { StackFlags } from "../terminal/target";
 
 export interface LastRun {
   command: "up" | "destroy";
@@ -22,14 +23,13 @@ const history = z.array(
 export async function exportAfterSuccessfulUp(flags: StackFlags): Promise<string | undefined> {
   const last = await readLastRun(flags).catch(() => undefined);
   if (last?.command !== "up" || last.result !== "succeeded") return undefined;
-  const args = ["stack", "export", "--show-secrets", ...stackOption(flags.stack)];
-  return tryPulumi(flags.directory, args);
+  return exportState(flags, { showsSecrets: true }).catch(() => undefined);
 }
 
 /** Reads the last `up` or `destroy` from the history, if any. Rejects if it cannot be read. */
-export async function readLastRun({ directory, stack }: StackFlags): Promise<LastRun | undefined> {
-  const args = ["stack", "history", "--json", `--page-size=${MAX_ENTRIES}`, ...stackOption(stack)];
-  const entries = history.safeParse(parseJson(await pulumiStdout(directory, args))).data;
+export async function readLastRun(flags: StackFlags): Promise<LastRun | undefined> {
+  const args = ["stack", "history", "--json", `--page-size=${MAX_ENTRIES}`];
+  const entries = history.safeParse(parseJson(await pulumiStdout(flags, args))).data;
   if (entries === undefined) throw new Error("pulumi stack history has printed no list");
   const last = entries.find(({ kind }) => kind === "update" || kind === "destroy");
   if (last === undefined) return undefined;

@@ -1,14 +1,15 @@
 /** Finds a hypervisor or a VM by its name, in the site file and in the state. */
 import { hostNameNow } from "../../base/configSchema";
 import type { ProviderConfig } from "../../base/configSchema";
-import { revealSecrets } from "../../base/wire";
+import { selectResources } from "../pulumi/resources";
 import { CliError, EXIT, errorText } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
+import { silentTerminal } from "../terminal/terminal";
 import type { Terminal } from "../terminal/terminal";
-import { hostsConfig, readSiteModel, siteFile } from "./site";
+import { loadSiteModel, hostsConfig } from "./site";
+import { withRevealedSecrets } from "./stack";
 import { readRecordedState } from "./state";
-import type { StackFlags, StackState } from "./state";
-
-const VM = "microvm:index:MicroVm";
+import type { StackState } from "./state";
 
 export interface VmLocation {
   name: string;
@@ -38,13 +39,13 @@ export interface MachineAccess {
  */
 export async function findMachineByName(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   name: string,
 ): Promise<MachineAccess> {
-  const silent: Terminal = { ...terminal, note: () => undefined, during: (_, work) => work() };
+  const silent = silentTerminal(terminal);
   const sources = await Promise.allSettled([
-    ofSite(silent, directory, stack),
-    readRecordedState(silent, directory, stack).then((state) => state && ofState(state)),
+    ofSite(silent, flags),
+    readRecordedState(silent, flags).then((state) => state && ofState(state)),
   ]);
   const [site, state] = sources.map((one) => (one.status === "fulfilled" ? one.value : undefined));
   const failed = sources.find((one) => one.status === "rejected");
@@ -79,12 +80,12 @@ export function resolveMachineAccess(
   return Object.hasOwn(hosts, name) ? { config, host: currentName(name) } : undefined;
 }
 
-async function ofSite(terminal: Terminal, directory: string, stack: string): Promise<VmInventory> {
-  const model = readSiteModel(terminal, await siteFile(directory, stack));
+async function ofSite(terminal: Terminal, flags: StackFlags): Promise<VmInventory> {
+  const model = await loadSiteModel(terminal, flags);
   // Only the copies of such a site have VMs.
   const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;
   return {
-    config: await hostsConfig(directory, stack, model),
+    config: await hostsConfig(flags, model),
     vms: vms.map(({ name, nameInSite, hypervisor, ip }) => ({
       name,
       nameInSite,
@@ -95,13 +96,10 @@ async function ofSite(terminal: Terminal, directory: string, stack: string): Pro
 }
 
 function ofState({ config, resources }: StackState): VmInventory {
-  const vms = resources
-    .filter(({ type }) => type === VM)
-    .flatMap(({ inputs }) => {
-      const { name, host, address } = revealSecrets(inputs);
-      const isVm = typeof name === "string" && typeof host === "string";
-      return isVm && typeof address === "string" ? [{ name, host, address }] : [];
-    });
+  const vms = selectResources(withRevealedSecrets(resources), "MicroVm").flatMap(({ inputs }) => {
+    const { name, host, address } = inputs;
+    return name && host && address ? [{ name, host, address }] : [];
+  });
   return { config, vms };
 }
 

@@ -1,6 +1,5 @@
 /** The VMs and volumes that a host records for a stack, and that its state lacks. Pure. */
 import { hostNameNow } from "../../base/configSchema";
-import type { ProviderConfig } from "../../base/configSchema";
 import { ProviderError } from "../../base/errors";
 import { parseRecord } from "../../base/record";
 import { urnWithoutParents } from "../../base/urn";
@@ -13,25 +12,7 @@ import { DOCS } from "../../contract/manual";
 import { HOST_STATE_DIRECTORY } from "../../contract/names";
 import { BYTES_PER_MIB, formatSize } from "../../contract/sizes";
 import { listOutdatedImages } from "../../provider/resources/move/outdated";
-
-export interface StackResource {
-  urn: string;
-  /** `microvm:index:MicroVm`. */
-  type: string;
-  id: string;
-  inputs: WireMap;
-  outputs: WireMap;
-  /** Its time limit for an update, from `customTimeouts`. Absent: the default of its type. */
-  updateSeconds?: number;
-}
-
-export interface Stack {
-  config: ProviderConfig;
-  /** The resources of package `microvm`. */
-  resources: StackResource[];
-  /** How every URN of the stack begins. */
-  prefix: string;
-}
+import type { Stack, StackResource } from "./stack";
 
 /** A thing on a host with a record of this stack, which the state does not know. */
 export interface Orphan {
@@ -59,15 +40,15 @@ export function hostOrphans(
   const isElsewhere = ({ inputs }: StackResource): boolean => {
     const { host: recorded } = inputs;
     const name = typeof recorded === "string" ? hostNameNow(config, recorded) : host;
-    const isOther = name !== host && inputs["machineId"] !== machineId;
+    const isOther = name !== host && inputs.machineId !== machineId;
     return isOther && Object.hasOwn(config.hosts, name);
   };
   // During a move, the resources of one VM name both hosts. Only its record here tells which copy
   // is not needed.
-  const vmName = ({ inputs }: StackResource): unknown => inputs["vm"] ?? inputs["name"];
+  const vmName = ({ inputs }: StackResource): unknown => inputs.vm ?? inputs.name;
   const namesHost = (one: StackResource): boolean =>
-    [one.inputs["movedFrom"], one.outputs["movedFrom"]].includes(host) ||
-    (one.inputs["movedFrom"] !== undefined && !isElsewhere(one));
+    [one.inputs.movedFrom, one.outputs.movedFrom].includes(host) ||
+    (one.inputs.movedFrom !== undefined && !isElsewhere(one));
   const moving = new Set(resources.filter(namesHost).map(vmName));
   const mayBeHere = (vm: unknown): boolean =>
     typeof vm === "string" && moving.has(vm) && vmMoveRecord({ records }, vm)?.phase !== "left";

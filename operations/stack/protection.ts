@@ -5,9 +5,10 @@ import type { SiteModel } from "../../site/model";
 import { findDeleteProtection } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
 import { CliError } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { readSiteQuietly } from "./site";
-import type { StackFlags, StackState } from "./state";
+import type { StackState } from "./state";
 
 /**
  * The site, for a command that deletes data. Undefined if the stack has no site file, as with a

@@ -5,6 +5,7 @@ import { NoSiteFile, nearestProject } from "../../base/project";
 import { siteFilesByStack } from "../../base/stackFiles";
 import { providerHostsJson } from "../../components/providerInputs";
 import { parseCopyStackName } from "../../contract/copies";
+import { unlessThrown } from "../../contract/errors";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
@@ -15,7 +16,7 @@ import type { SiteModel } from "../../site/model";
 import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import { loadStackSite, findStackSiteFile } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
-import { configEntry, readConfigValue } from "../pulumi/runner";
+import { readStackConfig, readConfigValue } from "../pulumi/config";
 import { CliError, EXIT } from "../terminal/errors";
 import { requirePulumiProject, bareStackName } from "../terminal/target";
 import type { StackPlace, StackFlags } from "../terminal/target";
@@ -33,26 +34,25 @@ export function siteFromArg({ directory, stack }: StackPlace, given: string): St
  * With `withoutState`, the files of the repository answer if Pulumi cannot, and it gets the error.
  */
 export async function siteFile(
-  directory: string,
-  stack: string,
-  given?: string,
+  flags: StackFlags,
   withoutState?: (error: unknown) => void,
 ): Promise<StackSite> {
-  if (given !== undefined) return siteFromArg({ directory, stack }, given);
+  const { directory, stack } = flags;
   requirePulumiProject(directory);
   const name = bareStackName(stack);
   const remedy = "To check a file without its stack: --site FILE";
-  const entry = await configEntry({ directory, stack }, "site", remedy).catch((error: unknown) => {
+  const stated = readStackConfig(flags, { remedy }).then((config) => config.get("site")?.value);
+  const path = await stated.catch((error: unknown) => {
     // A site with copies needs no stack of its own, and a free copy has none.
     const files = siteFilesByStack(directory);
     const file = files.get(name) ?? files.get(parseCopyStackName(name)?.of ?? name);
-    if (file !== undefined && hasCopiesKey(file) !== false) return { value: file };
+    if (file !== undefined && hasCopiesKey(file) !== false) return file;
     if (withoutState === undefined) throw error;
     withoutState(error);
-    return { value: file };
+    return file;
   });
   try {
-    return findStackSiteFile(directory, name, entry?.value);
+    return findStackSiteFile(directory, name, path);
   } catch (error) {
     if (!(error instanceof NoSiteFile)) throw error;
     throw Object.assign(new CliError(error.message, EXIT.findings), { cause: error });
@@ -63,13 +63,12 @@ export async function siteFile(
 export const readSiteModel = (terminal: Terminal, site: StackSite): SiteModel =>
   readWholeSite(terminal, site).model;
 
-export async function readSiteQuietly(
-  terminal: Terminal,
-  { directory, stack }: StackFlags,
-): Promise<SiteModel> {
-  const silent = { ...terminal, note: () => undefined };
-  return readSiteModel(silent, await siteFile(directory, stack));
-}
+/** The same for the site file of a stack. */
+export const loadSiteModel = async (terminal: Terminal, flags: StackFlags): Promise<SiteModel> =>
+  readSiteModel(terminal, await siteFile(flags));
+
+export const readSiteQuietly = (terminal: Terminal, flags: StackFlags): Promise<SiteModel> =>
+  loadSiteModel({ ...terminal, note: () => undefined }, flags);
 
 /** The models that the stack stands for: all copies for dev, and otherwise one. */
 export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
@@ -114,8 +113,7 @@ export function evaluateFlake(
 
 /** The provider's configuration for the hosts of a site. `stack` may have a key for them. */
 export async function hostsConfig(
-  directory: string,
-  stack: string | undefined,
+  { directory, stack }: StackPlace,
   { hypervisors, credentials }: SiteModel,
   cluster?: string,
 ): Promise<ProviderConfig> {
@@ -128,4 +126,18 @@ export async function hostsConfig(
     // `config get` leaves out the end of the last line, which a key must have.
     ...(key !== undefined && { privateKey: `${key}\n` }),
   });
+}
+
+/** Finds the site file without Pulumi. */
+export function tryFindStackSite({ directory, stack }: StackFlags): StackSite | undefined {
+  const name = bareStackName(stack);
+  return unlessThrown(() =>
+    findStackSiteFile(directory, name, siteFilesByStack(directory).get(name)),
+  );
+}
+
+/** Reads the site file without Pulumi. Undefined if there is none, or if it has errors. */
+export function tryLoadSiteModel(flags: StackFlags): SiteModel | undefined {
+  const site = tryFindStackSite(flags);
+  return site && unlessThrown(() => loadStackSite(site))?.model;
 }

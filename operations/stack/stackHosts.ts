@@ -22,10 +22,12 @@ import {
   rebootQuorumRefusals,
 } from "../../provider/rollout/hostReboot";
 import { blockerAndRemedy } from "../../provider/rollout/planText";
+import { resourceToken } from "../pulumi/resources";
 import { eraseHostData, findStackData, findVmDataOnHost } from "./erasure";
 import type { DestroyRequest, HostData } from "./erasure";
 import { orphanConfirmation, orphanAsVm, orphanAsVolume } from "./orphans";
 import type { Orphan } from "./orphans";
+import type { Stack } from "./stack";
 import { StackObserver } from "./stackObserver";
 
 const PURGE_SECONDS = 3600;
@@ -57,7 +59,7 @@ export class StackHosts extends StackObserver {
   /** Removes the object and its data, if they are still as in `facts`. */
   async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
     const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
-    const resource = RESOURCES_BY_TOKEN.get(`microvm:index:${type}`);
+    const resource = RESOURCES_BY_TOKEN.get(resourceToken(type));
     if (resource === undefined) throw new Error(`no resource ${type}`);
     const context = {
       ...within(this.context(orphan.urn), PURGE_SECONDS),
@@ -136,5 +138,20 @@ export class StackHosts extends StackObserver {
 
   private unforgotten(hosts = this.hostNames()): string[] {
     return hosts.filter((host) => this.pool.closed(host) !== "forgotten");
+  }
+}
+
+/** Runs work with the hosts. Then it releases the cluster's lock, and closes the connections. */
+export async function withOpenHosts<T>(
+  stack: Stack,
+  signal: AbortSignal,
+  work: (hosts: StackHosts) => Promise<T>,
+): Promise<T> {
+  const hosts = new StackHosts(stack, signal);
+  try {
+    return await work(hosts);
+  } finally {
+    await hosts.pool.clusterLock.release();
+    hosts.close();
   }
 }

@@ -35,11 +35,14 @@ import { appsNotRead, readAppsStatus, withStrayDirectories } from "../../provide
 import type { AppsStatus } from "../../provider/survey/apps";
 import { listImageFileSystems } from "../../provider/survey/data";
 import type { ImageFileSystem } from "../../provider/survey/data";
+import { isResource, selectResources, viewResource } from "../pulumi/resources";
 import { withoutMovedVms } from "./movedOrphans";
 import { hostOrphans } from "./orphans";
-import type { Orphan, Stack, StackResource } from "./orphans";
+import type { Orphan } from "./orphans";
 import { observeRetention } from "./releasedVolumes";
 import type { RetentionStatus } from "./releasedVolumes";
+import { NOT_READ, findResourceHost } from "./stack";
+import type { Rows, Stack, StackResource } from "./stack";
 
 const READ_SECONDS = 120;
 
@@ -50,7 +53,7 @@ export const JOINED_STATES = ["ready", "cordoned", "draining", "drained"];
 export interface ResourceStatus {
   resource: StackResource;
   /** Undefined: it could not be read, or it is gone. */
-  observed: WireMap | undefined;
+  observed: StackResource["outputs"] | undefined;
   condition: "ok" | "drifted" | "gone" | "unread" | ClosedHostReason;
   paths: string[];
   /** Why it could not be read. */
@@ -197,7 +200,7 @@ export class StackObserver {
 
   /** Reads the workloads and the claims. Undefined for a site without a cluster. */
   async observeApps({ hosts, resources }: StackObservations): Promise<AppsStatus | undefined> {
-    if (!resources.some(({ resource }) => resource.type.endsWith(":K0sCluster"))) {
+    if (!resources.some(({ resource }) => isResource(resource, "K0sCluster"))) {
       // After a destroy or the loss of the state, the images still have the cluster and its claims.
       const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
       if (!hasImages || this.state.config.cluster === undefined) return undefined;
@@ -211,10 +214,12 @@ export class StackObserver {
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
-  async observeRevisions({ resources }: StackObservations): Promise<string[] | undefined> {
-    const flux = resources.find(({ resource }) => /:Flux(HandOver|Watch)$/.test(resource.type));
+  async observeRevisions({ resources }: StackObservations): Promise<Rows<string> | undefined> {
+    const flux = resources.find(({ resource }) =>
+      isResource(resource, "FluxHandOver", "FluxWatch"),
+    );
     if (flux === undefined) return undefined;
-    if (answeringMember(resources) === undefined || isApiStopped(this)) return [];
+    if (answeringMember(resources) === undefined || isApiStopped(this)) return NOT_READ;
     const limits = within(this.context(flux.resource.urn), ANSWER_SECONDS);
     try {
       const view = await readFlux(this.pool.cluster().objects(limits), ["Kustomization"]);
@@ -222,7 +227,7 @@ export class StackObserver {
       return [...new Set(applied)].filter((revision) => revision !== "");
     } catch {
       // The resource has read the same objects, and reports why that fails.
-      return [];
+      return NOT_READ;
     }
   }
 
@@ -234,19 +239,18 @@ export class StackObserver {
 
   /** The site's hypervisors, and retired hypervisors that still have resources in the state. */
   protected hostNames(): string[] {
-    const used = this.state.resources.flatMap(({ inputs: { host } }) =>
-      typeof host === "string" ? [this.pool.nameOf(host)] : [],
-    );
+    const used = this.state.resources.flatMap((one) => this.hostOf(one) ?? []);
     return [...new Set([...this.pool.names(), ...used])].sort();
   }
 
   protected hypervisorOf(name: string): StackResource | undefined {
     return this.state.resources.find(
-      ({ type, inputs: { host } }) =>
-        type === "microvm:index:Hypervisor" &&
-        typeof host === "string" &&
-        this.pool.nameOf(host) === name,
+      (one) => isResource(one, "Hypervisor") && this.hostOf(one) === name,
     );
+  }
+
+  private hostOf(resource: StackResource): string | undefined {
+    return findResourceHost(this.state.config, resource);
   }
 
   facts(host: string): Promise<HostFacts> {
@@ -278,8 +282,8 @@ export class StackObserver {
   }
 
   private findLoss(host: string, facts: HostFacts): ProviderError | undefined {
-    const machineId = this.hypervisorOf(host)?.outputs["machineId"];
-    if (typeof machineId === "string" && machineId !== facts.machineId) {
+    const { machineId } = viewResource("Hypervisor", this.hypervisorOf(host)).outputs;
+    if (machineId !== undefined && machineId !== facts.machineId) {
       return otherMachineError(facts, host, machineId);
     }
     const hadVms = this.vmsOn((one) => one === host).length > 0;
@@ -288,13 +292,9 @@ export class StackObserver {
   }
 
   private vmsOn(matches: (host: string) => boolean): string[] {
-    return this.state.resources
-      .filter(({ type }) => type === "microvm:index:MicroVm")
-      .flatMap(({ inputs: { host, name } }) =>
-        typeof host === "string" && typeof name === "string" && matches(this.pool.nameOf(host))
-          ? name
-          : [],
-      );
+    return selectResources(this.state.resources, "MicroVm").flatMap(({ inputs: { host, name } }) =>
+      host && name && matches(this.pool.nameOf(host)) ? name : [],
+    );
   }
 
   /** The hosts with `forget: true` that are back, and endanger what has replaced their VMs. */
@@ -338,12 +338,13 @@ export class StackObserver {
 
   /** The output `movedFrom` cannot tell the place: it repeats the input, also after the move. */
   private async locateMovingVm(
-    { urn, type }: StackResource,
-    { status, name, host, movedFrom }: WireMap,
+    { urn }: StackResource,
+    outputs: WireMap,
   ): Promise<string | undefined> {
-    if (type !== "microvm:index:MicroVm" || status !== MOVING_STATUS) return undefined;
-    if (typeof name !== "string" || typeof host !== "string") return undefined;
-    const others = typeof movedFrom === "string" ? [movedFrom] : [];
+    if (!isResource({ urn }, "MicroVm")) return undefined;
+    const { status, name, host, movedFrom } = viewResource("MicroVm", { outputs }).outputs;
+    if (status !== MOVING_STATUS || !name || !host) return undefined;
+    const others = movedFrom === undefined ? [] : [movedFrom];
     return (await locateVm(this.pool, this.context(urn), name, host, others)).host;
   }
 }
@@ -351,7 +352,7 @@ export class StackObserver {
 const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus | undefined =>
   resources.find(
     ({ resource, observed, condition }) =>
-      resource.type === "microvm:index:K0sNode" &&
+      isResource(resource, "K0sNode") &&
       (condition === "ok" || condition === "drifted") &&
-      JOINED_STATES.some((status) => status === observed?.["status"]),
+      JOINED_STATES.some((status) => status === observed?.status),
   );

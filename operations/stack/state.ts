@@ -1,20 +1,20 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import { z } from "zod";
 import type { ProviderConfig } from "../../base/configSchema";
-import { urnPrefixForStack, urnStackPrefix } from "../../base/urn";
+import { urnStackPrefix } from "../../base/urn";
 import { WIRE_SIG_KEY, SecretValue, toPropertyMap, toWireValue } from "../../base/wire";
 import type { WireValue, WireMap } from "../../base/wire";
 import { clusterJson } from "../../components/providerInputs";
 import { parseProviderConfig } from "../../provider/protocol/configuration";
-import { readProjectName, pulumiStdout, stackOption } from "../pulumi/runner";
+import { readUrnPrefix } from "../pulumi/config";
+import { exportState } from "../pulumi/stacks";
 import { runInterruptibly } from "../terminal/interrupt";
-import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { DeclaredResource } from "./hostLoss/layout";
-import type { Stack } from "./orphans";
-import { hostsConfig, readSiteModel, siteFile } from "./site";
-import { StackHosts } from "./stackHosts";
+import { loadSiteModel, hostsConfig } from "./site";
+import type { Stack } from "./stack";
+import { withOpenHosts, StackHosts } from "./stackHosts";
 
 const PROVIDER = "pulumi:providers:microvm";
 
@@ -50,13 +50,12 @@ export interface StackState extends Stack {
     retainOnDelete: boolean;
     /** RFC 3339. */
     created?: string | undefined;
-    outputs?: Record<string, unknown>;
+    /** Also of components and of other packages, so a caller parses what it needs. */
+    outputs?: object;
   })[];
   /** The engine has begun an update or a deletion, and has not recorded its end. */
   isBeingUpdated?: boolean;
 }
-
-export type { StackFlags };
 
 /** What the site gives if the state is empty. */
 export type EmptyStateFallback = "hosts" | "hosts and cluster";
@@ -64,23 +63,20 @@ export type EmptyStateFallback = "hosts" | "hosts and cluster";
 /** Reads the stack's state. If that is empty, the result has only the hosts of the site file. */
 export async function readStackState(
   terminal: Terminal,
-  directory: string,
-  stack: string,
+  flags: StackFlags,
   fromSite: EmptyStateFallback = "hosts",
 ): Promise<StackState> {
-  const recorded = await readRecordedState(terminal, directory, stack);
-  return recorded ?? stateOfSite(terminal, directory, stack, fromSite);
+  const recorded = await readRecordedState(terminal, flags);
+  return recorded ?? stateOfSite(terminal, flags, fromSite);
 }
 
 /** Exports the stack's state, with its secrets. Undefined if it has no provider. */
 export async function readRecordedState(
   terminal: Terminal,
-  directory: string,
-  stack: string,
+  flags: StackFlags,
 ): Promise<StackState | undefined> {
-  const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
-  const text = await terminal.during("reading the state", () => pulumiStdout(directory, args));
-  return parseStackExport(text);
+  const read = (): Promise<string> => exportState(flags, { showsSecrets: true });
+  return parseStackExport(await terminal.during("reading the state", read));
 }
 
 /**
@@ -89,19 +85,15 @@ export async function readRecordedState(
  */
 async function stateOfSite(
   terminal: Terminal,
-  directory: string,
-  stack: string,
+  flags: StackFlags,
   fromSite: EmptyStateFallback,
 ): Promise<StackState> {
-  const model = readSiteModel(terminal, await siteFile(directory, stack));
+  const model = await loadSiteModel(terminal, flags);
   const hasCluster = fromSite === "hosts and cluster" && model.cluster !== undefined;
   return {
-    config: await hostsConfig(directory, stack, model, hasCluster ? clusterJson(model) : undefined),
+    config: await hostsConfig(flags, model, hasCluster ? clusterJson(model) : undefined),
     resources: [],
-    prefix: urnPrefixForStack({
-      stack: bareStackName(stack),
-      project: readProjectName(directory),
-    }),
+    prefix: readUrnPrefix(flags),
   };
 }
 
@@ -161,19 +153,15 @@ function valueOf(data: unknown): WireValue {
 /** Runs work that may change the hosts of the stack. Ctrl-C cancels it. */
 export async function withStackHosts<T>(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   work: (stackHosts: StackHosts, state: StackState) => Promise<T>,
   fromSite?: EmptyStateFallback,
 ): Promise<T> {
-  const state = await readStackState(terminal, directory, stack, fromSite);
-  return runInterruptibly(async (signal) => {
-    const stackHosts = new StackHosts(state, signal);
-    stackHosts.pool.isChanging = true;
-    try {
-      return await work(stackHosts, state);
-    } finally {
-      await stackHosts.pool.clusterLock.release();
-      stackHosts.close();
-    }
-  });
+  const state = await readStackState(terminal, flags, fromSite);
+  return runInterruptibly((signal) =>
+    withOpenHosts(state, signal, (stackHosts) => {
+      stackHosts.pool.isChanging = true;
+      return work(stackHosts, state);
+    }),
+  );
 }

@@ -19,10 +19,11 @@ import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import type { FluxTree } from "../../gitops/tree/walk";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
-import { stackConfigSchema, readProjectName, stackOption, tryPulumi } from "../pulumi/runner";
+import { readStackConfig } from "../pulumi/config";
+import { tryReadOutputs } from "../pulumi/stacks";
 import { CliError, EXIT, errorText } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import type { StackFlags } from "./state";
 
 type Warn = (text: string) => void;
 
@@ -48,7 +49,7 @@ export async function checkGitTree(
     return undefined;
   };
   const isInstalled = async (release: string): Promise<boolean | undefined> => {
-    const owners = flags === undefined ? {} : await ownersOf(flags);
+    const owners = flags === undefined ? {} : await readOwnership(flags);
     return owners && release in owners;
   };
   const reader = { warn, isOffline: true, isInstalled };
@@ -121,14 +122,14 @@ async function refuseUnlessAdopted(
 const texts = z.record(z.string(), z.string());
 
 /** Undefined if Pulumi cannot read the outputs of the stack. */
-async function ownersOf({ directory, stack }: StackFlags) {
-  const text = await tryPulumi(directory, ["stack", "output", "--json", ...stackOption(stack)]);
-  if (text === undefined) return undefined;
-  return z.object({ ownership: texts }).safeParse(JSON.parse(text)).data?.ownership ?? {};
+async function readOwnership(flags: StackFlags): Promise<Record<string, string> | undefined> {
+  const outputs = await tryReadOutputs(flags);
+  if (outputs === undefined) return undefined;
+  return z.object({ ownership: texts }).safeParse(outputs).data?.ownership ?? {};
 }
 
 async function hasFlux(flags: StackFlags): Promise<boolean | undefined> {
-  const owners = await ownersOf(flags);
+  const owners = await readOwnership(flags);
   return owners && Object.values(owners).some((owner) => fluxControllerName(owner) !== undefined);
 }
 
@@ -138,21 +139,15 @@ interface StackSecrets extends GitOpsSecrets {
 }
 
 /** Undefined if Pulumi cannot decrypt them. */
-export async function readTreeSecrets({
-  directory,
-  stack,
-}: StackFlags): Promise<StackSecrets | undefined> {
-  const args = ["config", "--json", "--open", "--show-secrets", ...stackOption(stack)];
-  const text = await tryPulumi(directory, args);
-  if (text === undefined) return undefined;
-  const all = stackConfigSchema.parse(JSON.parse(text));
-  const entry = (name: string) => all[`${readProjectName(directory)}:${name}`];
-  const ageKey = entry("ageKey")?.value;
-  const stated = entry("clusterSecrets");
+export async function readTreeSecrets(flags: StackFlags): Promise<StackSecrets | undefined> {
+  const config = await readStackConfig(flags, { showsSecrets: true }).catch(() => undefined);
+  if (config === undefined) return undefined;
+  const ageKey = config.get("ageKey")?.value;
+  const stated = config.get("clusterSecrets");
   const clusterSecrets = texts.safeParse(stated?.objectValue).data;
   if (stated !== undefined && clusterSecrets === undefined) return undefined;
   return {
-    hasPassword: entry("giteaPassword") !== undefined,
+    hasPassword: config.has("giteaPassword"),
     ...(ageKey !== undefined && { ageKey }),
     ...(clusterSecrets && { clusterSecrets }),
   };

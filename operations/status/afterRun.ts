@@ -4,10 +4,12 @@ import type { FailedRead } from "../../base/partialReads";
 import type { FaultNotice } from "../../contract/notices";
 import { surveyResourceData } from "../../provider/survey/data";
 import type { DataSurvey } from "../../provider/survey/data";
+import { ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
-import { StackHosts } from "../stack/stackHosts";
-import type { StackFlags, StackState } from "../stack/state";
+import { withOpenHosts } from "../stack/stackHosts";
+import type { StackState } from "../stack/state";
 import { runInterruptibly } from "../terminal/interrupt";
+import type { StackFlags } from "../terminal/target";
 import { NOTHING_OBSERVED } from "./findings/observedStack";
 import type { ObservedStack } from "./findings/observedStack";
 import { readClusterBackupDuty } from "./observe";
@@ -27,11 +29,10 @@ export function observeAfterRun(
   const failedReads: FailedRead[] = [];
   const tryRead = collectFailedReads(failedReads);
   const suspects = state.resources.filter(({ urn }) => faults.some((one) => one.urn === urn));
-  return runInterruptibly(async (signal) => {
-    const hosts = new StackHosts(state, signal);
-    try {
+  return runInterruptibly((signal) =>
+    withOpenHosts(state, signal, async (hosts) => {
       const surveys = state.resources.map(({ urn, type, inputs }) => {
-        const kind = type.replace("microvm:index:", "");
+        const kind = ownResourceType({ type }) ?? "";
         return tryRead(
           urnLabel(urn),
           surveyResourceData(hosts.context(urn), kind, inputs, "claims"),
@@ -48,10 +49,8 @@ export function observeAfterRun(
         surveys: (await Promise.all(surveys)).filter((one) => one !== undefined),
         failedReads,
       };
-    } finally {
-      hosts.close();
-    }
-  });
+    }),
+  );
 }
 
 export function tabulateRun(

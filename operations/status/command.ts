@@ -4,12 +4,13 @@
  */
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
+import { knownRows } from "../stack/stack";
 import { readStackState } from "../stack/state";
-import type { StackFlags } from "../stack/state";
 import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { printJson } from "../terminal/json";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { hasOnlyNotes } from "./findings/finding";
 import { listStackFindings } from "./findings/list";
@@ -30,14 +31,14 @@ export async function statusCommand(terminal: Terminal, flags: StatusFlags): Pro
   let code: ExitCode = EXIT.failed;
   for (;;) {
     // Outside of `runInterruptibly`, so that a signal ends the program at once.
-    const state = await readStackState(terminal, flags.directory, flags.stack, "hosts and cluster");
+    const state = await readStackState(terminal, flags, "hosts and cluster");
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await runInterruptibly(async (signal) => {
       const found = await terminal.during("looking at the hosts", () =>
         observeStack(state, flags, signal),
       );
       if (found === undefined) return true;
-      const unfinished = await findUnfinishedWork(terminal, flags, state, found.vms);
+      const unfinished = await findUnfinishedWork(terminal, flags, state, knownRows(found.vms));
       // Ctrl-C also ends the `pulumi` that reads the history.
       if (signal.aborted) return true;
       code = show(terminal, flags, { ...found, ...unfinished });

@@ -1,16 +1,14 @@
 /** The findings of a stack and their verdict, for a terminal and for an issue. Pure. */
 import { withRemedyBelow } from "../../contract/faults";
 import { list, plural, shortList } from "../../contract/plural";
-import type { PreviewModel } from "../plan/model";
-import type { CommentSection } from "../plan/report/sections";
-import { code, markdownCodeBlock, safeLine, warningText } from "../terminal/escape";
+import { safeLine, warningText } from "../terminal/escape";
 import type { Terminal } from "../terminal/terminal";
 import { FINDING_SEVERITIES, hasOnlyNotes, isFaultFinding } from "./findings/finding";
 import type { StackFinding } from "./findings/finding";
 
 const MAX_OBJECTS = 3;
 
-const findingMessage = ({ what, remedy }: StackFinding): string =>
+export const findingMessage = ({ what, remedy }: StackFinding): string =>
   warningText(withRemedyBelow(what, remedy || undefined));
 
 export const formatStackFinding = (finding: StackFinding, terminal: Terminal): string =>
@@ -43,35 +41,4 @@ export function formatFindingsAndVerdict(
     ...findings.map((one) => formatStackFinding(one, terminal)),
     terminal.paint(findings.some(isFaultFinding) ? "red" : "yellow", verdict),
   ].join("\n\n");
-}
-
-export const findingsSection = (findings: readonly StackFinding[]): CommentSection => ({
-  head: "",
-  items: findings.map(
-    (one) => `${code(one.object)}\n\n${markdownCodeBlock(findingMessage(one))}\n\n`,
-  ),
-});
-
-/** Whether a message of a plan has the cause of the finding. */
-export const isFindingInMessage = ({ what }: StackFinding, { text }: { text: string }): boolean =>
-  what.split("\n")[0] === text.split("\n")[0];
-
-/** The plan without the texts that the findings have too. */
-export function withoutRepeatedFindings(
-  model: PreviewModel,
-  findings: readonly StackFinding[],
-): PreviewModel {
-  const isNew = (message: { text: string }): boolean =>
-    !findings.some((one) => isFindingInMessage(one, message));
-  const repeated = model.problems.filter((one) => !isNew(one));
-  const refer = <T extends { text: string }>(one: T): T =>
-    repeated.some(({ text }) => one.text.includes(text))
-      ? { ...one, text: "see its fault", remedy: "" }
-      : one;
-  return {
-    ...model,
-    problems: model.problems.map(refer),
-    unread: model.unread.map(refer),
-    warnings: model.warnings.filter(isNew),
-  };
 }

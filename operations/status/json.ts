@@ -1,7 +1,14 @@
 /** The status of a stack, as `status --json` prints it. Pure. */
+import { knownRows } from "../stack/stack";
 import { hasOnlyNotes } from "./findings/finding";
 import type { FindingTopic, StackFinding } from "./findings/finding";
-import type { ObservedStack } from "./findings/observedStack";
+import type {
+  ClusterMemberStatus,
+  HypervisorStatus,
+  VmStatus,
+  ObservedStack,
+} from "./findings/observedStack";
+import type { ServiceStatus } from "./findings/services";
 
 /** The observations that only the findings show. */
 type Judged =
@@ -14,8 +21,17 @@ type Judged =
   | "backupDuty"
   | "unfinished";
 
-export interface Status extends Omit<ObservedStack, Judged> {
+type Listed = "fluxRevisions" | "hypervisors" | "vms" | "members" | "services";
+
+export interface Status extends Omit<ObservedStack, Judged | Listed> {
   version: 1;
+  /** Empty if it is unknown, and absent without Flux. */
+  fluxRevisions?: string[] | undefined;
+  hypervisors: HypervisorStatus[];
+  vms: VmStatus[];
+  members: ClusterMemberStatus[];
+  /** Absent if there are none. */
+  services?: ServiceStatus[];
   findings: (Pick<StackFinding, "object" | "severity" | "remedy"> & { cause: string })[];
   /** The faults and warnings that have no key of their own, as texts. */
   warnings: string[];
@@ -37,12 +53,12 @@ export function toStatusJson(stack: ObservedStack, findings: readonly StackFindi
   return {
     version: 1,
     cluster,
-    fluxRevisions,
-    hypervisors,
+    fluxRevisions: fluxRevisions && knownRows(fluxRevisions),
+    hypervisors: knownRows(hypervisors),
     disks,
-    vms,
-    members,
-    services,
+    vms: knownRows(vms),
+    members: knownRows(members),
+    ...(knownRows(services).length > 0 && { services: knownRows(services) }),
     servicesUnread,
     ownership,
     losses,

@@ -4,12 +4,13 @@ import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../provider/survey/data";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
-import { tryLoadSiteModel } from "../plan/offHosts";
-import { K0S_CLUSTER_TYPE } from "../stack/cluster";
+import { isResource } from "../pulumi/resources";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
 import { assessHostLosses, withObservedBackups } from "../stack/hostLoss/losses";
-import { StackHosts } from "../stack/stackHosts";
-import type { StackFlags, StackState } from "../stack/state";
+import { tryLoadSiteModel } from "../stack/site";
+import { withOpenHosts, StackHosts } from "../stack/stackHosts";
+import type { StackState } from "../stack/state";
+import type { StackFlags } from "../terminal/target";
 import { tabulateStack, unreadHypervisors } from "./findings/observedStack";
 import type { ClusterBackupDuty, ObservedStack } from "./findings/observedStack";
 
@@ -19,15 +20,12 @@ export async function observeStack(
   flags: StackFlags,
   signal: AbortSignal,
 ): Promise<ObservedStack | undefined> {
-  const stackHosts = new StackHosts(state, signal);
   try {
-    const stack = await readStack(stackHosts, state, flags);
+    const stack = await withOpenHosts(state, signal, (hosts) => readStack(hosts, state, flags));
     return signal.aborted ? undefined : stack;
   } catch (error) {
     if (signal.aborted) return undefined;
     throw error;
-  } finally {
-    stackHosts.close();
   }
 }
 
@@ -59,7 +57,7 @@ async function readStack(
   return {
     ...tables,
     returnedHosts,
-    ...(silent.length > 0 && { pendingHostEdits: findPendingHostEdits(state, flags) }),
+    pendingHostEdits: silent.length > 0 ? findPendingHostEdits(state, flags) : {},
     losses: clusterBackups ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck) : losses,
     fluxRevisions,
     volumes,
@@ -70,7 +68,7 @@ async function readStack(
 }
 
 function findPendingHostEdits({ config }: StackState, flags: StackFlags) {
-  const edits: NonNullable<ObservedStack["pendingHostEdits"]> = {};
+  const edits: ObservedStack["pendingHostEdits"] = {};
   for (const { name, forget, endpoint } of tryLoadSiteModel(flags)?.hypervisors ?? []) {
     if (forget) edits[name] = "forget";
     else if (endpoint.hostKey !== config.hosts[name]?.hostKey) edits[name] = "hostKey";
@@ -92,7 +90,7 @@ export function readClusterBackupDuty(
   // Releases before 0.12.0 have not recorded it.
   const schedule = recorded ?? tryLoadSiteModel(flags)?.cluster?.backup?.schedule ?? "none";
   if (schedule === "none") return undefined;
-  const created = declared.find(({ type }) => type === K0S_CLUSTER_TYPE)?.created;
+  const created = declared.find((one) => isResource(one, "K0sCluster"))?.created;
   return { schedule, since: created ? Date.parse(created) : 0, members: cluster.members };
 }
 

@@ -5,6 +5,7 @@ import type { AppsStatus } from "../../provider/survey/apps";
 import type { HostLoss } from "../stack/hostLoss/losses";
 import { describeLostServices, hostLossColumns } from "../stack/hostLoss/table";
 import type { RetentionStatus } from "../stack/releasedVolumes";
+import { knownRows } from "../stack/stack";
 import { safeLine } from "../terminal/escape";
 import { formatTable } from "../terminal/table";
 import type { Terminal } from "../terminal/terminal";
@@ -41,7 +42,7 @@ export function statusText(
   terminal: Terminal,
   showsOwnership = false,
 ): string {
-  const { hypervisors, vms, members, services = [], apps, volumes, ownership, losses } = stack;
+  const { hypervisors, vms, members, services, apps, volumes, ownership, losses } = stack;
   const titled: Titled = (title, head, rows) => {
     const safe = rows.map((row) => row.map((cell) => safeLine(cell)));
     return rows.length === 0
@@ -51,10 +52,14 @@ export function statusText(
   const advises = !hasOneNextStep(stack);
   const sections = [
     clusterText(stack),
-    titled("Hypervisors", HOST_COLUMNS, hypervisors.map(hostRow)),
-    titled("VMs", VM_COLUMNS, vms.map(vmRow)),
-    titled("Members of the cluster", MEMBER_COLUMNS, members.map(memberRow)),
-    titled("Services of the type LoadBalancer", SERVICE_COLUMNS, services.map(serviceRow)),
+    titled("Hypervisors", HOST_COLUMNS, knownRows(hypervisors).map(hostRow)),
+    titled("VMs", VM_COLUMNS, knownRows(vms).map(vmRow)),
+    titled("Members of the cluster", MEMBER_COLUMNS, knownRows(members).map(memberRow)),
+    titled(
+      "Services of the type LoadBalancer",
+      SERVICE_COLUMNS,
+      knownRows(services).map(serviceRow),
+    ),
     apps ? claimSection(apps, titled, advises) : "",
     describeDailyCheck(apps?.dailyCheck),
     ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled, advises) : []),
@@ -76,7 +81,9 @@ const sizeCell = (mib: number | undefined, format = formatSize): string =>
 function clusterText({ cluster, fluxRevisions }: ObservedStack): string {
   const lines = cluster === undefined ? [] : [`Cluster: ${cluster.name} at ${cluster.endpoint}`];
   if (fluxRevisions !== undefined) {
-    const short = fluxRevisions.map((one) => one.replace(/(?<=:[0-9a-f]{12})[0-9a-f]+$/, ""));
+    const short = knownRows(fluxRevisions).map((one) =>
+      one.replace(/(?<=:[0-9a-f]{12})[0-9a-f]+$/, ""),
+    );
     lines.push(`Flux runs: ${safeLine(shortList(3, short)) || "unknown"}`);
   }
   return lines.join("\n");

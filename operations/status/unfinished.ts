@@ -8,8 +8,9 @@ import { STACK_LOCK_REMEDY } from "../pulumi/access";
 import { findStackLockHolder } from "../pulumi/stackLock";
 import { readLastRun } from "../stack/lastRun";
 import { readSiteModel, siteFile } from "../stack/site";
-import type { StackFlags, StackState } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { errorText } from "../terminal/errors";
+import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { ObservedStack, VmStatus } from "./findings/observedStack";
 import { describeUnappliedEdits } from "./findings/unapplied";
@@ -62,11 +63,11 @@ const NOT_ENDED = {
 /** Undefined if the stack has no site file. */
 async function ofSiteFile(
   terminal: Terminal,
-  { directory, stack }: StackFlags,
+  flags: StackFlags,
   state: StackState,
   vms: readonly VmStatus[],
 ): Promise<FaultAndRemedy[] | undefined> {
-  const site = await siteFile(directory, stack).catch((error: unknown) => {
+  const site = await siteFile(flags).catch((error: unknown) => {
     // A program of the user can name its files itself.
     if (error instanceof Error && error.cause instanceof NoSiteFile) return undefined;
     throw error;

@@ -7,9 +7,10 @@ import { readAdviceFile } from "../../base/adviceFile";
 import { findProgram } from "../../base/programs";
 import { nearestProject, ancestorDirectories } from "../../base/project";
 import { shellWord } from "../../base/shell";
+import { ownCommand } from "../../contract/commands";
 import { injectedPassphraseFile } from "./passphrase";
 import { pulumiOutsidePath } from "./programs";
-import type { StackPlace } from "./target";
+import type { StackFlags, StackPlace } from "./target";
 
 const PROGRAM = "pulumi-microvm";
 
@@ -77,3 +78,7 @@ function programFor(project: string): string | undefined {
   if (own !== undefined) return own === installedFor(here) ? undefined : shellWord(own);
   return findProgram(PROGRAM) === undefined ? undefined : PROGRAM;
 }
+
+/** A command of ours for the same stack, as a user types it. */
+export const cliCommandForStack = (flags: StackFlags, words: string): string =>
+  fillTargetMarks(ownCommand(words), adviceTargetFor(flags));

@@ -51,3 +51,8 @@ export function messageWithRemedy(error: unknown): string {
 export function failUsage(what: string, remedy: string): never {
   throw new CliError(what, EXIT.usage, remedy);
 }
+
+/** Ends `recover` while it plans. */
+export function refuseRecovery(what: string, remedy: string): never {
+  throw new CliError(`${what}; nothing was changed`, EXIT.blocked, remedy);
+}

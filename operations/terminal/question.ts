@@ -7,8 +7,12 @@ import { handleClosedTerminal, runInterruptibly } from "./interrupt";
 import type { Terminal } from "./terminal";
 import { wrapForTerminal } from "./wrap";
 
-/** Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it. */
-export async function ask(question: string, remedy: string, signal: AbortSignal): Promise<string> {
+/**
+ * Returns the user's answer. `remedy`: how to answer without a terminal. `signal` cancels it, and
+ * is that of Ctrl-C by default.
+ */
+export async function ask(question: string, remedy: string, signal?: AbortSignal): Promise<string> {
+  if (signal === undefined) return runInterruptibly((own) => ask(question, remedy, own));
   if (!process.stdin.isTTY) failUsage("there is no terminal to ask", remedy);
   // The listener stays, because `close` sets the mode of the terminal, which can fail too.
   process.stdin.off("error", handleClosedTerminal).on("error", handleClosedTerminal);
@@ -29,13 +33,15 @@ export async function ask(question: string, remedy: string, signal: AbortSignal)
   }
 }
 
-export const askInterruptibly = (question: string, remedy: string): Promise<string> =>
-  runInterruptibly((signal) => ask(question, remedy, signal));
-
 /** Asks until the answer is clear. `remedy`: the flag that answers without a terminal. */
-export async function askYesNo(text: string, remedy: string, byDefault: boolean): Promise<boolean> {
+export async function askYesNo(
+  text: string,
+  remedy: string,
+  byDefault: boolean,
+  signal?: AbortSignal,
+): Promise<boolean> {
   for (;;) {
-    const answer = await askInterruptibly(`${text} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy);
+    const answer = await ask(`${text} ${byDefault ? "[Y/n]" : "[y/N]"} `, remedy, signal);
     if (answer === "") return byDefault;
     if (/^(y|yes|n|no)$/i.test(answer)) return /^y/i.test(answer);
   }
@@ -48,8 +54,9 @@ export async function confirmByTypingName(
   name: string,
   given: string | undefined,
   signal: AbortSignal,
+  remedy = `Pass --confirm ${name}.`,
 ): Promise<void> {
-  const answer = given ?? (await ask(question, `Pass --confirm ${name}.`, signal));
+  const answer = given ?? (await ask(question, remedy, signal));
   if (answer === name) return;
   terminal.note(`${name} stays.`);
   throw new CliError(`the answer was not ${name}`, EXIT.usage);

@@ -75,3 +75,10 @@ export function makeStdioTerminal(): Terminal {
     },
   };
 }
+
+/** The terminal without its notes and its progress, for work that the caller reports itself. */
+export const silentTerminal = (terminal: Terminal): Terminal => ({
+  ...terminal,
+  note: () => undefined,
+  during: (_, work) => work(),
+});

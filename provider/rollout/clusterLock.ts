@@ -55,6 +55,8 @@ export const hasLostClusterLock = ({ signal }: Limits): boolean =>
 
 /** A process takes the lock for its first change of a member, and keeps it until `release`. */
 export class ClusterLock {
+  /** The command whose lock this work shares, and so does not release. Otherwise empty. */
+  sharedHolder = inheritedLockHolder();
   private lease: Lease | undefined;
   private users = 0;
   private isEnding = false;
@@ -76,7 +78,8 @@ export class ClusterLock {
     const lease = (this.lease ??= new Lease(
       this.hosts,
       call,
-      inheritedLockHolder() || newLockHolder(command),
+      this.sharedHolder || newLockHolder(command),
+      this.sharedHolder !== "",
     ));
     const signal = AbortSignal.any([lease.lost.signal, call.signal]);
     setMaxListeners(0, signal);
@@ -105,7 +108,9 @@ export class ClusterLock {
     setMaxListeners(0, signal);
     const reading = { ...call, signal, deadline: Math.min(call.deadline, Date.now() + REQUEST_MS) };
     const holders = await collectAnswers(
-      this.hosts.names().map(async (host) => forecastClusterLock(reading, this.hosts.get(host))),
+      this.hosts
+        .names()
+        .map(async (host) => forecastClusterLock(reading, this.hosts.get(host), this.sharedHolder)),
     ).finally(() => ended.abort());
     if (holders.length > 0) await this.hold(call, () => this.release(), command);
   }
@@ -114,7 +119,7 @@ export class ClusterLock {
   async forecast(call: Call, host: string): Promise<LockForecast | undefined> {
     if (this.hasForecast || this.lease !== undefined) return undefined;
     this.hasForecast = true;
-    return forecastClusterLock(call, this.hosts.get(host));
+    return forecastClusterLock(call, this.hosts.get(host), this.sharedHolder);
   }
 
   /** Throws unless this process still has the lock. Call it right before a member goes down. */
@@ -166,6 +171,7 @@ class Lease {
     private readonly hosts: LockHosts,
     private readonly caller: Pick<Call, "urn" | "status">,
     readonly holder: string,
+    private readonly isShared: boolean,
   ) {}
 
   /** A holder on another machine is alive if it renews its lease. Otherwise, that soon expires. */
@@ -262,7 +268,7 @@ class Lease {
     this.stop();
     const granted = [...this.boots.keys()];
     this.boots.clear();
-    if (this.holder === inheritedLockHolder()) return;
+    if (this.isShared) return;
     await Promise.allSettled(
       granted.map((host) => this.send(this.hosts.get(host), { seconds: "0" }, RELEASE_MS)),
     );

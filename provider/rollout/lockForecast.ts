@@ -3,7 +3,7 @@ import { sha256 } from "../../base/hash";
 import { parseUrn, urnStackPrefix } from "../../base/urn";
 import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
-import { describeLockHolder, inheritedLockHolder, isLockHolderAlive } from "./lockHolder";
+import { describeLockHolder, isLockHolderAlive } from "./lockHolder";
 
 export interface LockForecast {
   what: string;
@@ -15,11 +15,12 @@ export interface LockForecast {
 export async function forecastClusterLock(
   call: Call,
   host: Pick<HostClient, "ask">,
+  sharedHolder: string,
 ): Promise<LockForecast | undefined> {
   const parameters = {
     stack: sha256(urnStackPrefix(call.urn)),
     seconds: "",
-    holder: inheritedLockHolder(),
+    holder: sharedHolder,
     dead: "",
   };
   const [line = ""] = await host.ask(call, "cluster-lock", parameters);

@@ -78,7 +78,7 @@ test("only the lock of the recorded process is cancelled", async () => {
   const script = `[ "$1" != up ] || { ${leave}; exit 1; }; PATH=\${PATH#*:} exec pulumi "$@"`;
   writeFileSync(join(directory, "pulumi"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   process.env["PATH"] = `${directory}:${pathWithEngine()}`;
-  expect(await backend.deploy("dev-1", ["up"], new AbortController().signal)).toBe(false);
+  expect(await backend.deploy("dev-1", "up", new AbortController().signal)).toBe(false);
   const left = readFileSync(join(LOCKS, "left.json"), "utf8");
   writeFileSync(join(LOCKS, "left.json"), left.replace(/\d+/, "4194305"));
   await expect(cancelKilledUpdate(backend, "dev-1", lock)).rejects.toThrow("dev-1 is locked");

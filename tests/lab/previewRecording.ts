@@ -7,7 +7,7 @@ import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { NOTICES_FILE_ENV } from "../../contract/notices";
-import type { PulumiRunOutput } from "../../operations/plan/build";
+import type { PulumiRunOutput } from "../../operations/pulumi/engine";
 import { checkout } from "../../lab/paths";
 import { STACK, STACK_NAME, lab } from "./lab";
 

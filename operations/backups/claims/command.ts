@@ -20,13 +20,13 @@ import type { Context } from "../../../provider/lifecycle/resource";
 import { isVolumeDataGone } from "../../../provider/survey/apps";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
-import type { StackFlags } from "../../stack/state";
 import { explainCheckFault } from "../../status/findings/dailyCheck";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import { printJson } from "../../terminal/json";
 import type { JsonFlag } from "../../terminal/json";
-import { ask } from "../../terminal/question";
+import { askYesNo } from "../../terminal/question";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { backUpNamespace, selectBackupSchedules } from "./backup";
 import { runDailyCheck } from "./check";
@@ -211,9 +211,9 @@ export function claimsRestoreCommand(
     if (plans.length === 0) return code;
 
     terminal.note(plans.map(planText).join("\n"));
-    const question = `Restore in the stack ${parseUrn(context.urn).stack}? [y/N] `;
-    const answer = yes ? "y" : await ask(question, "Pass --yes.", context.signal);
-    if (!/^y(es)?$/i.test(answer)) throw new CliError("nothing was restored", EXIT.usage);
+    const question = `Restore in the stack ${parseUrn(context.urn).stack}?`;
+    const agrees = yes || (await askYesNo(question, "Pass --yes.", false, context.signal));
+    if (!agrees) throw new CliError("nothing was restored", EXIT.usage);
 
     const restored = await restoreClaims(api, work, plans, {
       onFailure,
@@ -254,7 +254,7 @@ async function acceptsTheRest(
   signal: AbortSignal,
 ): Promise<boolean> {
   if (partial || yes) return partial === true;
-  return /^y(es)?$/i.test(await ask("Restore all other files? [y/N] ", "Pass --partial.", signal));
+  return askYesNo("Restore all other files?", "Pass --partial.", false, signal);
 }
 
 /** `words`: the arguments of this command. */

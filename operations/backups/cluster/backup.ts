@@ -10,11 +10,11 @@ import { backUpCluster, fetchBackup, listBackups } from "../../../provider/backu
 import type { ClusterBackup, BackupListing } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { noClusterError, withStackCluster } from "../../stack/cluster";
-import type { StackFlags } from "../../stack/state";
 import { CliError, EXIT, errorText, isFindingError } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import { printJson } from "../../terminal/json";
 import type { JsonFlag } from "../../terminal/json";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { moveFileAside, tempPathBeside } from "../../terminal/userFile";
 import { verifyBackup } from "./archive";

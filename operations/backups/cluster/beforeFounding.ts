@@ -2,12 +2,12 @@
 import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { BACKUP_PATH_SETTING } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { openSiteToRecover, withSiteHosts } from "../../recover/site";
 import { readSiteQuietly } from "../../stack/site";
-import type { StackFlags } from "../../stack/state";
+import { openSiteAccess, withSiteHosts } from "../../stack/siteHosts";
 import { readTreeOffline } from "../../stack/tree";
 import { errorText } from "../../terminal/errors";
 import { runInterruptibly } from "../../terminal/interrupt";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { findClusterBackups, listClaimBackupsInStores } from "./search";
 import type { BackupSearch } from "./search";
@@ -26,7 +26,7 @@ export async function warnOfBackupsBeforeFounding(
   const look = async (scratch: string, signal: AbortSignal): Promise<string | undefined> => {
     const objects = hasStore ? (await readTreeOffline(gitOps, model, flags)).read.objects : [];
     const search: BackupSearch = { objects, scratch, signal, skipsUnreadable: true, remarks: [] };
-    const site = await openSiteToRecover({ terminal, flags, model, signal });
+    const site = await openSiteAccess({ terminal, flags, model, signal });
     const [newest] = await withSiteHosts(site, (context) => findClusterBackups(context, search));
     if (newest !== undefined)
       return `the backup ${newest.name} of an earlier one is ${newest.place}`;

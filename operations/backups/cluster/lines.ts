@@ -3,8 +3,8 @@
  * Both have the same CA. Pure.
  */
 import { DAY_MS } from "../../../base/wait";
-import { refuseRecovery } from "../../recover/losses";
 import { clusterBackupTime } from "../../status/findings/clusterBackups";
+import { refuseRecovery } from "../../terminal/errors";
 
 /** If the replaced cluster has run on for so much longer, the restore may have been a trial. */
 const OUTLIVED_MS = 2 * DAY_MS;

@@ -8,10 +8,10 @@ import { list } from "../../../contract/plural";
 import { planClusterRestore, restoreCluster } from "../../../provider/resources/k0sCluster/restore";
 import type { ClusterRestorePlan } from "../../../provider/resources/k0sCluster/restore";
 import { withStackCluster } from "../../stack/cluster";
-import type { StackFlags } from "../../stack/state";
-import { CliError, EXIT, failUsage } from "../../terminal/errors";
+import { EXIT, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
-import { ask } from "../../terminal/question";
+import { confirmByTypingName } from "../../terminal/question";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { backupChangedError, openBackup, verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
@@ -38,7 +38,7 @@ export async function restoreCommand(
     const plan = await planClusterRestore(context, verified, caFingerprint);
     refuseRestoreWithQuorum(plan, flags);
     terminal.note(losses(stack, sealed, verified, plan));
-    if (!flags.yes) await confirm(stack, verified.cluster, plan, context.signal);
+    if (!flags.yes) await confirm(terminal, stack, verified.cluster, plan, context.signal);
     // The archive refuses other content too, but only at its end, when k0s is stopped already.
     if ((await digestOfFile(sealed.file)) !== digest) throw backupChangedError(sealed);
     const archive = () => openBackup(sealed, plan.target.address, verified);
@@ -102,6 +102,7 @@ const quorumOf = ({ answering }: Pick<ClusterRestorePlan, "answering">): string 
   `the cluster has a quorum: the API of ${list(answering)} answers`;
 
 async function confirm(
+  terminal: Terminal,
   stack: string,
   cluster: string,
   plan: ClusterRestorePlan,
@@ -109,12 +110,7 @@ async function confirm(
 ): Promise<void> {
   const works = plan.answering.length > 0;
   const warning = works ? `Careful: ${quorumOf(plan)}.\n` : "";
-  const answer = await ask(
-    `${warning}Type the name of the cluster to restore it in the stack ${stack}: `,
-    works ? "Pass --yes --force." : "Pass --yes.",
-    signal,
-  );
-  if (answer !== cluster) {
-    throw new CliError(`the answer was not ${cluster}; nothing was changed`, EXIT.usage);
-  }
+  const question = `${warning}Type the name of the cluster to restore it in the stack ${stack}: `;
+  const remedy = works ? "Pass --yes --force." : "Pass --yes.";
+  await confirmByTypingName(terminal, question, cluster, undefined, signal, remedy);
 }

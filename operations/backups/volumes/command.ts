@@ -6,10 +6,10 @@ import { list } from "../../../contract/plural";
 import { isVolumeDataGone } from "../../../provider/survey/apps";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
-import type { StackFlags } from "../../stack/state";
 import { CliError, EXIT } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
-import { ask } from "../../terminal/question";
+import { askYesNo } from "../../terminal/question";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { adoptVolumeDirectory, findAdoption } from "./adoption";
 import { reattachVolume } from "./reattach";
@@ -29,11 +29,11 @@ export function reattachCommand(
 ): Promise<ExitCode> {
   return withStackCluster(terminal, flags, async ({ context }) => {
     const { stack } = parseUrn(context.urn);
-    const question = `Restart them in the stack ${stack}? [y/N] `;
+    const question = `Restart them in the stack ${stack}?`;
     const confirm = async (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
       terminal.note(restartText(`${claim} of ${stack}`, pods));
-      const answer = flags.yes ? "y" : await ask(question, "Pass --yes.", context.signal);
-      if (!/^y(es)?$/i.test(answer)) throw new CliError("no pod was restarted", EXIT.usage);
+      const agrees = flags.yes || (await askYesNo(question, "Pass --yes.", false, context.signal));
+      if (!agrees) throw new CliError("no pod was restarted", EXIT.usage);
     };
     const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
       isVolumeDataGone(context, volume);

@@ -5,6 +5,8 @@
 import { parseUrn } from "../../../base/urn";
 import { isFluxDeletion } from "../../../contract/fluxPlanText";
 import { list, plural } from "../../../contract/plural";
+import type { ResourceType } from "../../../contract/resources";
+import { isResource } from "../../pulumi/resources";
 import { isComponentUrn } from "../../pulumi/urn";
 import type { ResourceChange, PlannedMachine, MachineEffect, PreviewModel } from "../model";
 import { isCreateStep, isDeletion } from "../plan";
@@ -68,11 +70,8 @@ const hostsWith = (model: PreviewModel, ...effects: MachineEffect[]): PlannedMac
 const vmPhrases = (model: PreviewModel): string[] =>
   VM_PHRASES.flatMap(([effect, one, several]) => phrase(vmsWith(model, effect), one, several));
 
-const isOfType = ({ urn }: ResourceChange, type: string): boolean =>
-  parseUrn(urn).type === `microvm:index:${type}`;
-
-const changesTo = ({ changes }: PreviewModel, type: string): ResourceChange[] =>
-  changes.filter((change) => isOfType(change, type));
+const changesTo = ({ changes }: PreviewModel, type: ResourceType): ResourceChange[] =>
+  changes.filter((change) => isResource(change, type));
 
 /** The volumes of a new VM are part of that VM. */
 function volumePhrases(model: PreviewModel): string[] {
@@ -139,7 +138,7 @@ function addOnPhrases(model: PreviewModel): string[] {
 }
 
 /** Another phrase stands for the deletion of these, or for what they belong to. */
-const NAMED_TYPES = [
+const NAMED_TYPES: readonly ResourceType[] = [
   "MicroVm",
   "Volume",
   "NixClosure",
@@ -154,7 +153,7 @@ const NAMED_TYPES = [
 function otherDeletions({ changes }: PreviewModel): string[] {
   const others = changes
     .filter((change) => isDeletion(change) && !isComponentUrn(change.urn))
-    .filter((change) => !NAMED_TYPES.some((type) => isOfType(change, type)));
+    .filter((change) => !isResource(change, ...NAMED_TYPES));
   return phrase(others, "# resource is deleted", "# resources are deleted");
 }
 

@@ -23,10 +23,10 @@ import { claimBackupPath } from "../../../site/stack";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { readSiteModel, readSiteQuietly, siteFile } from "../../stack/site";
-import type { StackFlags } from "../../stack/state";
 import { readTreeOffline } from "../../stack/tree";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
+import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { writeAtomically } from "../init/repository";
 import { findKustomizeFile, planBackupFiles } from "./files";
@@ -53,7 +53,7 @@ export async function addClaimBackupsCommand(
 ): Promise<ExitCode> {
   const store = address === undefined ? undefined : parseBackupStore(address);
   const url = readPingUrl(process.env);
-  const stackSite = await siteFile(flags.directory, flags.stack);
+  const stackSite = await siteFile(flags);
   const site = readSiteModel(terminal, stackSite);
   const { gitOps, tree } = requireTree(site);
   const ofStack = claimBackupPath(stackSite);

@@ -8,9 +8,9 @@ import { mapAt, textMapAt } from "../../../gitops/tree/json";
 import { decrypt } from "../../../gitops/tree/sops";
 import { backupFilePaths } from "../../../site/gitops/backups";
 import type { GitOpsTreeModel } from "../../../site/gitops/model";
-import { readConfigValue } from "../../pulumi/runner";
-import type { StackFlags } from "../../stack/state";
+import { readConfigValue } from "../../pulumi/config";
 import { failUsage } from "../../terminal/errors";
+import type { StackFlags } from "../../terminal/target";
 import { WITHOUT_SUBSTITUTION } from "./manifests";
 
 export const PING_VARIABLE = "BACKUP_PING_URL";

@@ -3,7 +3,7 @@ import { runGit } from "../../../base/git";
 import { findProgram } from "../../../base/programs";
 import { pulumiCommand } from "../../../contract/commands";
 import type { GitOpsModel, GitOpsTreeModel } from "../../../site/gitops/model";
-import { readConfigValue } from "../../pulumi/runner";
+import { readConfigValue } from "../../pulumi/config";
 import { localFinding } from "../../terminal/doctorFinding";
 import type { DoctorFinding } from "../../terminal/doctorFinding";
 import { installRemedy } from "../../terminal/programs";

@@ -21,7 +21,7 @@ export async function checkHostRequirements(
   stack: string | undefined,
   model: SiteModel,
 ): Promise<DoctorFinding[]> {
-  return withHostPool(await hostsConfig(directory, stack, model), async (pool) => {
+  return withHostPool(await hostsConfig({ directory, stack }, model), async (pool) => {
     const all = model.hypervisors.map((one) => findingsOf(terminal, pool, one, model));
     return (await Promise.all(all)).flat();
   });

@@ -7,7 +7,8 @@ import { findLargeLinkedTrees } from "../../../components/project/links";
 import { pulumiProjectCommand } from "../../../contract/commands";
 import { stateAccessRemedy } from "../../pulumi/access";
 import { ENGINE_ADDRESS, findEngineProxy } from "../../pulumi/proxy";
-import { runPulumiCommand, stackOption } from "../../pulumi/runner";
+import { startPulumi } from "../../pulumi/runner";
+import { exportCommand } from "../../pulumi/stacks";
 import { localFinding } from "../../terminal/doctorFinding";
 import type { DoctorFinding } from "../../terminal/doctorFinding";
 import {
@@ -94,8 +95,8 @@ export function checkProxySettings(environment: NodeJS.ProcessEnv): DoctorFindin
 
 /** The backend, the stack and its secrets. */
 async function stackFindings(directory: string, stack: string): Promise<DoctorFinding[]> {
-  const args = ["stack", "export", "--show-secrets", ...stackOption(stack)];
-  const { code, stderr } = await runPulumiCommand(directory, args);
+  const words = exportCommand({ showsSecrets: true });
+  const { code, stderr } = await startPulumi({ directory, stack }, words).finished;
   if (code === 0) return [];
   const remedy =
     stateAccessRemedy(stderr) ??

@@ -31,7 +31,7 @@ export async function checkPulumiPlugins(
   directory: string,
   model: Pick<SiteModel, "gitOps"> | undefined,
 ): Promise<DoctorFinding[]> {
-  const listed = await tryPulumi(directory, ["plugin", "ls", "--json"]);
+  const listed = await tryPulumi({ directory }, ["plugin", "ls", "--json"]);
   const installed = cached.safeParse(dataOf(listed)).data;
   if (installed === undefined) {
     // A missing Pulumi has a finding of its own.
@@ -126,7 +126,7 @@ export async function checkLanguageHost(directory: string): Promise<DoctorFindin
   const beside = dirname(findProgram("pulumi")?.file ?? join("/", name));
   if ((findProgram(name) ?? findProgram(name, beside)) !== undefined) return [];
   // The shim of a version manager hides the real directory.
-  const about = await tryPulumi(directory, ["about", "--json"]);
+  const about = await tryPulumi({ directory }, ["about", "--json"]);
   if (about?.includes(name) !== true) return [];
   return [localFinding(`Pulumi has no language host for Node (${name})`, `Run: ${INSTALL_PULUMI}`)];
 }

@@ -38,7 +38,7 @@ export type BootLoader =
   | { kind: "grub"; devices: string[]; efi?: { esp: string; isRemovable: boolean } };
 
 /** What other stacks have or want on a host, also for VMs that are stopped or do not exist yet. */
-export interface OtherStackClaims {
+export interface Tenancies {
   /** As messages name them. */
   stacks: string[];
   /** The stacks without `shared: true`. */
@@ -57,7 +57,7 @@ export interface OtherStackClaims {
   diskMiB: ReadonlyMap<string, number>;
 }
 
-const NO_CLAIMS: OtherStackClaims = {
+const NO_TENANCIES: Tenancies = {
   stacks: [],
   exclusive: [],
   isManaged: false,
@@ -108,8 +108,8 @@ export function parseSurveyFacts(answer: SurveyAnswer) {
     vmAddresses: matches(lines("guests"), /^\S+ (\S+)/),
     /** The ownership records, by `KIND/NAME`. */
     records: new Map(pairs(lines("records"), /^[^:]*\/(\w+\/[^/:]+)\.json:(.*)/)),
-    /** They depend on the stack that asks: claims.ts. */
-    claims: NO_CLAIMS,
+    /** They depend on the stack that asks: otherStacks.ts. */
+    tenancies: NO_TENANCIES,
     networks: json(z.array(hostNetworkSchema), lines("networks")) ?? [],
     /** The memory that each VM uses now. */
     residentMiB: sizesOf(lines("resident")),

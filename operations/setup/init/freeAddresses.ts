@@ -49,7 +49,7 @@ export async function findFreeAddresses(
     ...facts.nameservers,
     ...facts.vmAddresses,
     ...facts.virtualIps,
-    ...facts.claims.addresses,
+    ...facts.tenancies.addresses,
   ]);
   const open = candidateAddresses(lan, range).filter((ip) => ![...known, ...taken].includes(ip));
   const free: string[] = [];

@@ -22,7 +22,10 @@ const FIRST_VM = 21;
 export const ipv4sInText = (text: string): string[] => text.match(/\d+(\.\d+){3}/g) ?? [];
 
 /** The named networks that the host has, or gets from another stack. */
-export const knownNetworks = ({ networks, claims }: Survey) => [...networks, ...claims.networks];
+export const knownNetworks = ({ networks, tenancies }: Survey) => [
+  ...networks,
+  ...tenancies.networks,
+];
 
 /** Whether the host is a workstation on Wi-Fi, which only its own configuration can join. */
 export const isOnWifi = ({ uplink }: { uplink: HostUplink }): boolean =>
@@ -56,7 +59,7 @@ const mentions = (text: string, name: string): boolean => new RegExp(`\\b${name}
 
 /** A network as init writes it for another stack. A new one would need a switch of the host. */
 function sharedNat(facts: Survey, taken: string): NatNetwork | undefined {
-  if (facts.claims.stacks.length === 0) return undefined;
+  if (facts.tenancies.stacks.length === 0) return undefined;
   return knownNetworks(facts)
     .flatMap(({ name, kind, bridge, addresses: [own = ""] }) =>
       kind === "nat" && bridge === `br-${name}` && own.endsWith(".1/24")

@@ -1,4 +1,4 @@
-/** What other stacks claim on a host: by its records, and by the sites of this repository. Pure. */
+/** What other stacks reserve on a host: by its records, and by the sites of this repository. Pure. */
 import { z } from "zod";
 import { shownPath } from "../../../base/project";
 import { parseRecord, refuseNewerRecord } from "../../../base/record";
@@ -14,7 +14,7 @@ import { describeStack } from "../../../provider/resources/hypervisor/reservatio
 import { vrrpRouterId } from "../../../site/cluster/virtualIp";
 import { numbersUpTo } from "../../../site/vm/count";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
-import type { OtherStackClaims, Survey } from "./facts";
+import type { Tenancies, Survey } from "./facts";
 import type { NewHost } from "./hosts";
 import { ipv4sInText } from "./nat";
 import { entriesWithHostKey } from "./otherSites";
@@ -24,8 +24,8 @@ import type { Hop } from "./ssh";
 type Repository = Pick<InitArgs, "project" | "shortStack" | "otherSites"> &
   Partial<Pick<InitArgs, "copies">>;
 
-/** An exclusive claim has none of these. */
-const hostClaim = z.object({
+/** An exclusive tenancy has none of these. */
+const tenancy = z.object({
   wants: z.array(vmReservationSchema).default([]),
   leaving: z.array(vmReservationSchema).default([]),
   cluster: z.string().optional(),
@@ -34,7 +34,7 @@ const hostClaim = z.object({
 });
 
 /** Collects what other stacks use on a host. Throws if a record or a site cannot be read. */
-export function readHostClaims(hop: Hop, facts: Survey, repository: Repository): OtherStackClaims {
+export function readTenancies(hop: Hop, facts: Survey, repository: Repository): Tenancies {
   const { project, shortStack, otherSites, copies = 0 } = repository;
   requireReadable(hop, facts, repository);
   const ownCopies = numbersUpTo(copies).map((number) => copyStackName({ of: shortStack, number }));
@@ -53,7 +53,7 @@ export function readHostClaims(hop: Hop, facts: Survey, repository: Repository):
   });
   const recordsOf = (...kinds: string[]) => records.filter(({ kind = "" }) => kinds.includes(kind));
   const shared = recordsOf("hosts").map(({ text }) => {
-    const { wants, leaving, cluster, ...addresses } = hostClaim.parse(JSON.parse(text));
+    const { wants, leaving, cluster, ...addresses } = tenancy.parse(JSON.parse(text));
     const left = leaving.filter(({ name }) => facts.records.has(`vms/${name}`));
     return { vms: [...wants, ...left], cluster, addresses };
   });
@@ -102,7 +102,7 @@ function requireReadable({ destination, hostKey }: Hop, facts: Survey, { otherSi
     const what = `${destination}: /var/lib/pulumi-microvm/${key}.json`;
     refuseNewerRecord(what, text);
     if (!key.startsWith("hosts/")) continue;
-    if (parseRecord(text) && hostClaim.safeParse(JSON.parse(text)).success) continue;
+    if (parseRecord(text) && tenancy.safeParse(JSON.parse(text)).success) continue;
     const remedy = "Run up in the stack that has written it.";
     throw new CliError(`${what} cannot be read`, EXIT.failed, remedy);
   }
@@ -116,10 +116,12 @@ function requireReadable({ destination, hostKey }: Hop, facts: Survey, { otherSi
 
 /** Names the hosts that another stack uses exclusively, with the remedy. Undefined if none. */
 export function notShared(hosts: readonly NewHost[]): FaultAndRemedy | undefined {
-  const owned = hosts.filter(({ facts }) => facts.claims.exclusive.length > 0);
+  const owned = hosts.filter(({ facts }) => facts.tenancies.exclusive.length > 0);
   if (owned.length === 0) return undefined;
   const names = owned.map(({ name }) => name).join(", ");
-  const stacks = [...new Set(owned.flatMap(({ facts }) => facts.claims.exclusive))].join(" and ");
+  const stacks = [...new Set(owned.flatMap(({ facts }) => facts.tenancies.exclusive))].join(
+    " and ",
+  );
   return {
     what: `${stacks} does not share ${names}`,
     remedy: `Set shared: true for ${names} in the site of ${stacks}, and run up there first.`,
@@ -128,4 +130,4 @@ export function notShared(hosts: readonly NewHost[]): FaultAndRemedy | undefined
 
 /** Whether other stacks use the host. A system of this stack would replace what they need. */
 export const isUsedByOtherStacks = ({ facts }: Pick<NewHost, "facts">): boolean =>
-  facts.claims.stacks.length > 0;
+  facts.tenancies.stacks.length > 0;

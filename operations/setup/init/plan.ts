@@ -83,7 +83,7 @@ export async function chooseNewVms(
   const needsCluster = flags.cluster === true || flags.gitops === true;
   // Beside another cluster, plain VMs are not what the user expects.
   const isExpected = hosts.some(
-    (host) => isUsedByOtherStacks(host) && host.facts.claims.clusters.some(Boolean),
+    (host) => isUsedByOtherStacks(host) && host.facts.tenancies.clusters.some(Boolean),
   );
   if ((needsCluster || isExpected) && members === undefined)
     throw tooSmall(hosts, "controller", "worker");
@@ -204,7 +204,7 @@ export function planFromSiteText(
 
   const hasWorkers = model.vms.some(({ role }) => role === "worker");
   const managed = hosts.filter((host) => choices.managesSystem && !isUsedByOtherStacks(host));
-  const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.claims.isManaged);
+  const kept = hosts.filter((host) => !managed.includes(host) && !host.facts.tenancies.isManaged);
   const needsVendoring =
     (!hasProject && pin === undefined) || kept.some((host) => usablePin(host, pin) === undefined);
   const isVendored = hasProject && existsSync(join(directory, VENDOR_DIRECTORY));
@@ -325,7 +325,7 @@ export function notesOf(
 }
 
 function sharingNotes({ name, facts }: NewHost, model: SiteModel, flags: InitFlags) {
-  const { stacks, isManaged } = facts.claims;
+  const { stacks, isManaged } = facts.tenancies;
   const missing = (model.hypervisors.find((one) => one.name === name)?.networks ?? []).filter(
     (wanted) => !knownNetworks(facts).some((one) => one.name === wanted.name),
   );

@@ -66,21 +66,22 @@ function size(vcpu: number, memoryGiB: number, diskGiB: number): VmSize {
 /**
  * What the VMs may use. The host keeps the memory that it uses now and some more, and at least a
  * quarter. It keeps a fifth of the free disk, and at least 5 GiB for the systems of the VMs.
- * The claims of other stacks count in full. `ownImages`: their present space counts as room.
+ * The tenancies of other stacks count in full. `ownImages`: their present space counts as room.
  */
 export function roomOf(facts: Survey, ownImages: readonly string[] = []): VmSize {
-  const { processors, memoryMiB, availableMiB, volumes, claims, residentMiB, allocatedMiB } = facts;
-  const resident = [...claims.memoryMiB].map(([vm, mib]) =>
+  const { processors, memoryMiB, availableMiB, volumes, tenancies, residentMiB, allocatedMiB } =
+    facts;
+  const resident = [...tenancies.memoryMiB].map(([vm, mib]) =>
     Math.min(mib, residentMiB.get(vm) ?? 0),
   );
   const memory = Math.min(memoryMiB * 0.75, availableMiB + sum(resident) - MIB_PER_GIB / 2);
-  const images = [...claims.diskMiB.keys(), ...ownImages];
+  const images = [...tenancies.diskMiB.keys(), ...ownImages];
   const free = (volumes?.freeMiB ?? 0) + sum(images.map((image) => allocatedMiB.get(image) ?? 0));
   const disk = Math.min(free * 0.8, free - 5 * MIB_PER_GIB);
   return {
     vcpu: processors,
-    memoryMiB: roundDown(memory - sum(claims.memoryMiB.values()), MIB_PER_GIB / 2),
-    diskMiB: roundDown(disk - sum(claims.diskMiB.values()), MIB_PER_GIB),
+    memoryMiB: roundDown(memory - sum(tenancies.memoryMiB.values()), MIB_PER_GIB / 2),
+    diskMiB: roundDown(disk - sum(tenancies.diskMiB.values()), MIB_PER_GIB),
   };
 }
 
@@ -237,7 +238,7 @@ export function tooSmall(hosts: readonly NewHost[], ...kinds: ProposedRole[]): C
     (kind) => `a ${kind === "vm" ? "VM" : kind} needs ${amounts(SIZES[kind].least)}`,
   );
   const has = hosts.map(({ name, facts }) =>
-    [`${name} can spare ${amounts(roomOf(facts))}`, ...facts.claims.stacks].join(" beside "),
+    [`${name} can spare ${amounts(roomOf(facts))}`, ...facts.tenancies.stacks].join(" beside "),
   );
   const hasRoomForVm = hosts.some((host) => fits("vm", shareOf(host)));
   const { copies = 1 } = hosts[0] ?? {};
@@ -273,9 +274,9 @@ export function buildSiteProposal(
 ): Proposal {
   const names = [
     ...taken,
-    ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames, ...facts.claims.names]),
+    ...hosts.flatMap(({ name, facts }) => [name, ...facts.vmNames, ...facts.tenancies.names]),
   ];
-  const used = hosts.flatMap(({ facts }) => [...facts.vmAddresses, ...facts.claims.addresses]);
+  const used = hosts.flatMap(({ facts }) => [...facts.vmAddresses, ...facts.tenancies.addresses]);
   const addresses = [...free];
   const virtualIp = needsVirtualIp(vms) ? addresses.shift() : undefined;
   const named = [...vms]

@@ -4,7 +4,7 @@ import { sshFingerprint, sshKeyBlob } from "../../../clients/ssh/hostKey";
 import { isUsableIp, isIPv4Network } from "../../../contract/ip";
 import type { HypervisorModel, SshEndpoint } from "../../../site/model";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
-import { askYesNo, askInterruptibly } from "../../terminal/question";
+import { askYesNo, ask } from "../../terminal/question";
 import type { Terminal } from "../../terminal/terminal";
 import { parseSurveyFacts } from "./facts";
 import { chooseHostName, requireUsableHost, requireManageableHost } from "./hosts";
@@ -14,7 +14,7 @@ import type { InventoryVm } from "./inventory/machines";
 import { assignUplinks, formatCidr, parseIPv4Range } from "./lan";
 import { natUplink } from "./nat";
 import { entriesWithHostKey } from "./otherSites";
-import { readHostClaims, isUsedByOtherStacks } from "./otherStacks";
+import { readTenancies, isUsedByOtherStacks } from "./otherStacks";
 import type { InitArgs } from "./request";
 import { resolveHop, runSurvey } from "./ssh";
 import type { Hop } from "./ssh";
@@ -74,7 +74,12 @@ export async function surveyHosts(
       usual.find((one) => !names.includes(one)) ??
       chooseHostName(facts.hostName, [...names, ...ofOthers.map((one) => one.name)]);
     names.push(name);
-    return { name, hop, copies, facts: { ...facts, claims: readHostClaims(hop, facts, request) } };
+    return {
+      name,
+      hop,
+      copies,
+      facts: { ...facts, tenancies: readTenancies(hop, facts, request) },
+    };
   });
   const known = named.flatMap((host) => {
     const entry = inSite(host.hop);
@@ -167,7 +172,7 @@ function requireDistinct(hop: Hop, seen: readonly Hop[], stated: readonly Hyperv
 /** A flag can answer this, like each question of init. */
 async function askStateVersion(host: string): Promise<string | undefined> {
   const question = `What is system.stateVersion in the configuration of ${host}? `;
-  return /\d\d\.\d\d/.exec(await askInterruptibly(question, "Pass --state-version."))?.[0];
+  return /\d\d\.\d\d/.exec(await ask(question, "Pass --state-version."))?.[0];
 }
 
 /** `trusted`: fingerprints. `--yes` is no answer to this question. */

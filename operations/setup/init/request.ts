@@ -9,7 +9,7 @@ import { MAX_COPIES } from "../../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { decode } from "../../../site/parse/encoding";
 import { requireOneSiteFile } from "../../../site/stack";
-import { readProjectName } from "../../pulumi/runner";
+import { readProjectName } from "../../pulumi/config";
 import { failUsage } from "../../terminal/errors";
 import { parseIPv4Range } from "./lan";
 import { readOtherSites } from "./otherSites";

@@ -317,7 +317,7 @@ function clusterOf(
   );
   const host = vms.find(({ kind }) => kind === "controller")?.host;
   const names = [project, `${project}-${stack}`].map((one) => toValidName(one) || "cluster");
-  const clusters = hosts.flatMap(({ facts }) => facts.claims.clusters);
+  const clusters = hosts.flatMap(({ facts }) => facts.tenancies.clusters);
   // A copy appends its number. The name of the project stays free for a lasting stack.
   const taken = copies
     ? [...names.slice(0, 1), ...clusters.map((name) => name.replace(/-\d+$/, ""))]
@@ -338,7 +338,7 @@ function clusterOf(
 }
 
 function virtualIpKeys(virtualIp: string, hosts: readonly NewHost[]): object {
-  const taken = hosts.flatMap(({ facts }) => [...facts.routerIds, ...facts.claims.routerIds]);
+  const taken = hosts.flatMap(({ facts }) => [...facts.routerIds, ...facts.tenancies.routerIds]);
   if (!taken.includes(vrrpRouterId(virtualIp))) return { virtualIp };
   return { virtualIp, virtualRouterId: Number(nextFreeName(taken.map(String), String)) };
 }

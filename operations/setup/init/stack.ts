@@ -4,20 +4,16 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync } from "node:f
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
-import { isProgramMissing, outputOf } from "../../../base/process";
+import { isProgramMissing } from "../../../base/process";
 import { pulumiProjectCommand } from "../../../contract/commands";
+import { pulumiStdout } from "../../pulumi/runner";
+import { listStackNames } from "../../pulumi/stacks";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import { defaultPassphraseFile } from "../../terminal/passphrase";
 import { bareStackName } from "../../terminal/target";
 import { writeAtomically } from "./repository";
 
 const setting = (name: string): string | undefined => process.env[name] || undefined;
-
-const pulumi = (cwd: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) =>
-  outputOf("pulumi", [...args, "--non-interactive", "--color=never"], {
-    cwd,
-    env: { ...process.env, ...env },
-  });
 
 /** Reads Pulumi's settings: `pulumi whoami` also fails while the user's backend is unreachable. */
 export function isLoggedInToPulumi(): boolean {
@@ -29,32 +25,22 @@ export function isLoggedInToPulumi(): boolean {
   return credentials.safeParse(JSON.parse(readFileSync(file, "utf8") || "{}")).success;
 }
 
-export async function listPulumiStackNames(
-  cwd: string,
-  args: string[],
-  env?: NodeJS.ProcessEnv,
-): Promise<string[]> {
-  const listed: unknown = JSON.parse(await pulumi(cwd, ["stack", "ls", ...args, "--json"], env));
-  return z
-    .array(z.object({ name: z.string() }))
-    .parse(listed)
-    .map(({ name }) => name);
-}
-
 /**
  * Throws if the backend has this project and stack. Hypervisors know the owner of a VM by these
  * names, so a second repository with them would delete the VMs of the first.
  */
 export async function requireNewStack(scratch: string, project: string, stack: string) {
   const local = isLoggedInToPulumi() ? {} : { PULUMI_BACKEND_URL: "file://~" };
-  const stacks = await listPulumiStackNames(scratch, ["--all"], local).catch((error: unknown) => {
-    // The creation of the stack reports it, after the files are written.
-    if (isProgramMissing(error)) return [];
-    const remedy =
-      `Check your login with \`${pulumiProjectCommand("whoami --verbose")}\`, ` +
-      "and run init again.";
-    throw new CliError(`the stacks cannot be listed: ${errorText(error)}`, EXIT.failed, remedy);
-  });
+  const stacks = await listStackNames(scratch, { args: ["--all"], env: local }).catch(
+    (error: unknown) => {
+      // The creation of the stack reports it, after the files are written.
+      if (isProgramMissing(error)) return [];
+      const remedy =
+        `Check your login with \`${pulumiProjectCommand("whoami --verbose")}\`, ` +
+        "and run init again.";
+      throw new CliError(`the stacks cannot be listed: ${errorText(error)}`, EXIT.failed, remedy);
+    },
+  );
   if (!stacks.some((name) => `/${name}`.endsWith(`/${project}/${bareStackName(stack)}`))) return;
   failUsage(
     `Pulumi's backend already has the stack ${stack} of a project ${project}`,
@@ -76,11 +62,11 @@ export async function ensureStack(cwd: string, stack: string, isUnused: boolean)
   const own = defaultPassphraseFile();
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
-  if (!isLoggedInToPulumi()) await pulumi(cwd, ["login", "--local"]);
+  if (!isLoggedInToPulumi()) await pulumiStdout({ directory: cwd }, ["login", "--local"]);
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };
-  const create = ["stack", "init", "--secrets-provider=passphrase", `--stack=${stack}`];
+  const create = ["stack", "init", "--secrets-provider=passphrase"];
   // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
-  const names = isUnused ? [] : await listPulumiStackNames(cwd, []);
+  const names = isUnused ? [] : await listStackNames(cwd);
   if (names.some((name) => name === stack.replace(/^organization\/([^/]+\/)?/, ""))) {
     throw new Error(
       `the stack ${stack} already exists\n` +
@@ -88,12 +74,12 @@ export async function ensureStack(cwd: string, stack: string, isUnused: boolean)
         "Otherwise, change the name in Pulumi.yaml.",
     );
   }
-  await pulumi(cwd, create, env);
+  await pulumiStdout({ directory: cwd, stack }, create, { env });
 }
 
-/** The stack was created before. A second one, in another backend, would claim the same VMs. */
+/** The stack was created before. A second one, in another backend, would own the same VMs. */
 async function selectStack(directory: string, stack: string, settings: string): Promise<void> {
-  await pulumi(directory, ["stack", "select", `--stack=${stack}`]).catch((error: unknown) => {
+  await pulumiStdout({ directory, stack }, ["stack", "select"]).catch((error: unknown) => {
     if (isProgramMissing(error)) throw error;
     const remedy = `Log in to the backend of this stack. If it has none, delete ${settings}.`;
     throw new Error(`${errorText(error)}\n${remedy}`, { cause: error });

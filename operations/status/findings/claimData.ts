@@ -4,6 +4,7 @@ import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
 import { list, plural, shortList } from "../../../contract/plural";
 import { GITEA_CLAIM } from "../../../provider/resources/member/giteaVolume";
+import { knownRows } from "../../stack/stack";
 import {
   claimRowNames,
   claimRowNamespace,
@@ -158,8 +159,8 @@ function judgeCephCopies(
   const degraded = rows.filter(({ copy, data }) => copy === "degraded" && data !== "gone");
   if (degraded.length === 0) return [];
   const isIntended =
-    hypervisors.some(({ state }) => state === "in maintenance") ||
-    members.some(({ state }) => state === "drained" || state === "stopped");
+    knownRows(hypervisors).some(({ state }) => state === "in maintenance") ||
+    knownRows(members).some(({ state }) => state === "drained" || state === "stopped");
   const what = `Ceph lacks copies of ${listNames(degraded)}.`;
   const remedy = "Bring its OSDs back. For the cause: kubectl describe cephcluster -A";
   return [(isIntended ? asNote : asFault)("data", "Ceph", what, remedy)];

@@ -1,14 +1,14 @@
 /** What the daily check has found in the store, and whether it still runs. Pure. */
 import { BACKUP_GRACE_MS, nextScheduledRun } from "../../../clients/k8up/cron";
 import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dailyCheck";
-import { formatSnapshotTime, isBackupFromFuture } from "../../../clients/k8up/history";
+import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { explainSecondWriter, explainUnboundClaim } from "./claimBackups";
-import { findClusterBackupFaults } from "./clusterBackups";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
+import { isSuperseded } from "./superseded";
 
 const CHECK = "check of the backups";
 const AGAIN = `Then check again: ${ownCommand("claims check")}`;
@@ -51,39 +51,6 @@ function isOverdue(job: BackupCronJob, last: string | undefined, now: number): b
   const second = next && nextScheduledRun(job.schedule, next);
   if (!next || !second) return true;
   return now > Math.max(next, since + second - next) + BACKUP_GRACE_MS;
-}
-
-/** Whether another finding has this cause, or it was mended since the check. */
-function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number): boolean {
-  const { dailyCheck, backups } = stack.apps ?? {};
-  const { result, upload } = dailyCheck ?? {};
-  const isLater = (time = ""): boolean =>
-    Date.parse(time) > Date.parse(result?.time ?? "") && !isBackupFromFuture(time, now);
-  if (fault.kind === "member") {
-    // The present state of a member decides. `up` lists none, because it has just seen to them.
-    const { members } = stack;
-    return (
-      members.length === 0 ||
-      members.some(({ name, hostName = name }) => hostName.toLowerCase() === fault.member)
-    );
-  }
-  if (fault.kind === "prune") return upload !== undefined;
-  if (fault.kind === "cluster") {
-    const isLateOnHosts = findClusterBackupFaults(stack, now).some(
-      (one) => one.severity === "fault",
-    );
-    return isLateOnHosts || Boolean(upload?.fault) || isLater(upload?.time);
-  }
-  if (backups?.unbound?.includes(fault.claim ?? "")) return true;
-  const claim = backups?.claims[fault.claim ?? ""];
-  if (claim === undefined) return false;
-  if (fault.kind === "writer") return claim.foreign !== undefined || isLater(claim.accepted);
-  if (claim.state === "excluded") return true;
-  if (fault.kind === "unscheduled") return claim.state !== "unscheduled";
-  if (fault.kind === "replaced" || fault.kind === "unbound") {
-    return claim.unrestored !== undefined || claim.isRestored === true;
-  }
-  return claim.state === "overdue" || claim.lastFailure !== undefined || isLater(claim.newest);
 }
 
 export function explainCheckFault(fault: BackupCheckFault): StackFinding {

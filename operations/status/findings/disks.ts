@@ -10,7 +10,7 @@ const FULL_PERCENT = 85;
 /** A large disk is safe at any share, if this much stays free once all its images are full. */
 const SPARE_KIB = 5 * 1024 * 1024;
 
-export const findFullHostDisks = ({ disks = [] }: ObservedStack): StackFinding[] =>
+export const findFullHostDisks = ({ disks }: ObservedStack): StackFinding[] =>
   disks.flatMap((disk) => judgeDisk(disk) ?? []);
 
 function judgeDisk({ host, space, unwrittenKiB }: ImageFileSystem): StackFinding | undefined {

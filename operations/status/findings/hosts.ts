@@ -4,6 +4,7 @@ import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list, shortList } from "../../../contract/plural";
+import { knownRows } from "../../stack/stack";
 import { clusterBackupTime } from "./clusterBackups";
 import { MAX_FINDING_NAMES, asFault, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -17,15 +18,17 @@ const AFTER_EDIT = {
 };
 
 export const findHostTroubles = (stack: ObservedStack): StackFinding[] =>
-  stack.hypervisors.flatMap((host) => judgeHost(stack, host));
+  knownRows(stack.hypervisors).flatMap((host) => judgeHost(stack, host));
 
 function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[] {
   const { name, state, reason, isEmptied, rebootRequired } = host;
-  const returned = stack.returnedHosts?.find((one) => one.host === name);
-  const vms = stack.vms.filter(({ hypervisor }) => hypervisor === name).map((vm) => vm.name);
+  const returned = stack.returnedHosts.find((one) => one.host === name);
+  const vms = knownRows(stack.vms)
+    .filter(({ hypervisor }) => hypervisor === name)
+    .map((vm) => vm.name);
   const found: StackFinding[] = [];
   if (state === "unreachable" || isEmptied) {
-    const edit = stack.pendingHostEdits?.[name];
+    const edit = stack.pendingHostEdits[name];
     const remedy = edit === undefined ? host.remedy : AFTER_EDIT[edit];
     found.push(asFault("host", name, [reason, ...listConsequences(stack, vms)].join("\n"), remedy));
   } else if (returned !== undefined) {
@@ -42,7 +45,9 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
     const guide = `See ${DOCS}/operations.md#boot-a-hypervisor-by-hand`;
     found.push(asWarning("host", name, `${name} needs a reboot to run its new system.`, guide));
   }
-  const states = stack.members.filter((one) => vms.includes(one.name)).map((one) => one.state);
+  const states = knownRows(stack.members)
+    .filter((one) => vms.includes(one.name))
+    .map((one) => one.state);
   if (states.includes("draining") || states.includes("drained")) {
     const what = states.includes("draining") ? "has an unfinished drain" : "is drained";
     const undo = `To let pods return, run: ${ownCommand(`undrain ${name}`)}`;

@@ -3,6 +3,7 @@ import type { ClaimStatus } from "../../../clients/apps/claims";
 import { adviseOnDirectories, describeDirectory } from "../../../clients/apps/directories";
 import { ownCommand } from "../../../contract/commands";
 import { shortList } from "../../../contract/plural";
+import { knownRows } from "../../stack/stack";
 import { claimRowNames } from "./claimRows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -34,7 +35,7 @@ const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 
 /** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
 function adviseOnOrphans(stack: ObservedStack): string {
-  const { orphans, apps, vms, unfinished = [], withoutSiteFile } = stack;
+  const { orphans, apps, vms, unfinished, withoutSiteFile } = stack;
   if (apps?.unread !== undefined) {
     return "Keep them for now: they may have the data of claims, which were not read.";
   }
@@ -54,7 +55,7 @@ function adviseOnOrphans(stack: ObservedStack): string {
         `Remove only those that are still listed after that: ${purge}`,
       ]
     : [`Remove them for good: ${purge}`];
-  if (orphans.some((orphan) => !vms.some(({ name }) => name === orphanVm(orphan)))) {
+  if (orphans.some((orphan) => !knownRows(vms).some(({ name }) => name === orphanVm(orphan)))) {
     lines.push(`Erase all data of a removed VM, with its /etc: ${ownCommand("purge --erase VM")}`);
   }
   return lines.join("\n");
@@ -66,6 +67,8 @@ function mayHaveOnlyCopy(orphan: Orphan, claim: ClaimStatus, vms: ObservedStack[
   if (storage !== "local") return copy !== "yes";
   // A VM with another name may have been the same node.
   if (place !== orphanVm(orphan)) return data === "gone";
-  const hasMoved = vms.some(({ name, hypervisor }) => name === place && hypervisor !== orphan.host);
+  const hasMoved = knownRows(vms).some(
+    ({ name, hypervisor }) => name === place && hypervisor !== orphan.host,
+  );
   return !hasMoved || data !== "present" || lostWith.includes(orphan.host);
 }

@@ -2,42 +2,48 @@
 import { z } from "zod";
 import type { ClosedHostReason } from "../../../base/configSchema";
 import type { FailedRead } from "../../../base/partialReads";
-import type { WireMap } from "../../../base/wire";
+import { sum } from "../../../contract/collections";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { API_PORT } from "../../../contract/names";
+import type { ResourceType } from "../../../contract/resources";
 import type { ClusterConfig } from "../../../contract/resources/config";
 import type { FreeHostCapacity } from "../../../provider/resources/hypervisor/demand";
 import type { AppsStatus } from "../../../provider/survey/apps";
 import type { ClusterBackupsSeen, ImageFileSystem } from "../../../provider/survey/data";
 import { parseSize } from "../../../site/parse/units";
+import { OWN_TOKEN_PREFIX, isResource, viewResource } from "../../pulumi/resources";
+import type { ResourceView } from "../../pulumi/resources";
 import { urnLabel } from "../../pulumi/urn";
 import type { HostLoss } from "../../stack/hostLoss/losses";
 import type { RetentionStatus } from "../../stack/releasedVolumes";
+import { NOT_READ, knownRows } from "../../stack/stack";
+import type { Rows } from "../../stack/stack";
 import { NO_SERVICE_DATA } from "../../stack/stackObserver";
 import type { HostStatus, StackObservations, ResourceStatus } from "../../stack/stackObserver";
 import { buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
+/** A field is undefined if the stack has no such thing. `up` reads only what threatens data. */
 export interface ObservedStack {
   /** `endpoint`: the URL of its API. */
   cluster?: { name: string; endpoint: string } | undefined;
-  /** What the Kustomizations have applied. Empty if it is unknown, and absent without Flux. */
-  fluxRevisions?: string[] | undefined;
-  hypervisors: HypervisorStatus[];
-  /** Forgotten hosts that answer, and have old VMs that must not run. */
-  returnedHosts?: (FaultAndRemedy & { host: string })[];
-  /** By hypervisor: the key for its loss that the site file has, and the state lacks. */
-  pendingHostEdits?: Record<string, "forget" | "hostKey">;
-  /** A recovery runs, or was interrupted. */
-  isInRecovery?: boolean;
-  vms: VmStatus[];
-  members: ClusterMemberStatus[];
-  /** Of the type LoadBalancer. Absent if there are none. */
-  services?: ServiceStatus[] | undefined;
-  /** Why the Services could not be read. Absent if they were. */
+  /** What the Kustomizations have applied. */
+  fluxRevisions?: Rows<string> | undefined;
+  hypervisors: Rows<HypervisorStatus>;
+  vms: Rows<VmStatus>;
+  members: Rows<ClusterMemberStatus>;
+  /** Of the type LoadBalancer. */
+  services: Rows<ServiceStatus>;
+  /** Why the Services could not be read, if a read has failed. */
   servicesUnread?: string | undefined;
   /** Whether the site has addresses for Services. */
-  hasServiceRange?: boolean;
+  hasServiceRange: boolean;
+  /** Forgotten hosts that answer, and have old VMs that must not run. */
+  returnedHosts: (FaultAndRemedy & { host: string })[];
+  /** By hypervisor: the key for its loss that the site file has, and the state lacks. */
+  pendingHostEdits: Record<string, "forget" | "hostKey">;
+  /** A recovery runs, or was interrupted. */
+  isInRecovery: boolean;
   /** What the provider has warned of while it read the resources. */
   reports: { resource: string; text: string; isFault: boolean }[];
   ownership: Ownership;
@@ -46,7 +52,7 @@ export interface ObservedStack {
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
   orphans: { host: string; kind: string; name: string; text: string }[];
-  disks?: ImageFileSystem[] | undefined;
+  disks: ImageFileSystem[];
   clusterBackups?: ClusterBackupsSeen | undefined;
   backupDuty?: ClusterBackupDuty | undefined;
   /** Workloads that are not ready, and the data and the backups of claims. */
@@ -54,22 +60,30 @@ export interface ObservedStack {
   /** Released volumes, and claims that are not covered yet. */
   volumes?: RetentionStatus | undefined;
   /** Failures that belong to none of the other fields. */
-  failedReads?: FailedRead[] | undefined;
+  failedReads: FailedRead[];
   /** A last run that has not succeeded, and differences from the site file. */
-  unfinished?: (FaultAndRemedy & { object: string })[];
+  unfinished: (FaultAndRemedy & { object: string })[];
   /** Only the program knows what the stack should have. */
   withoutSiteFile?: true | undefined;
 }
 
 export const NOTHING_OBSERVED: ObservedStack = {
-  hypervisors: [],
-  vms: [],
-  members: [],
+  hypervisors: NOT_READ,
+  vms: NOT_READ,
+  members: NOT_READ,
+  services: NOT_READ,
+  hasServiceRange: false,
+  returnedHosts: [],
+  pendingHostEdits: {},
+  isInRecovery: false,
   reports: [],
   ownership: {},
   losses: [],
   others: [],
   orphans: [],
+  disks: [],
+  failedReads: [],
+  unfinished: [],
 };
 
 /** The scheduled backups that the site asks of the cluster. */
@@ -120,11 +134,19 @@ interface OtherStatus {
   remedy?: string | undefined;
 }
 
-/** A map of texts. Empty for a resource that lacks it, or that could not be read. */
-const texts = z.record(z.string(), z.string()).catch({});
+/** `inputs`: as recorded. `outputs`: as found, and empty if the resource was not read. */
+type Observed<T extends ResourceType> = ResourceView<T> & ResourceStatus;
 
-const TYPE = "microvm:index:";
-const OWN_ROWS: ReadonlySet<string> = new Set([`${TYPE}MicroVm`, `${TYPE}K0sNode`]);
+const selectObserved = <T extends ResourceType>(
+  all: readonly ResourceStatus[],
+  type: T,
+): Observed<T>[] =>
+  all
+    .filter(({ resource }) => isResource(resource, type))
+    .map((one) => ({
+      ...one,
+      ...viewResource(type, { inputs: one.resource.inputs, outputs: one.observed }),
+    }));
 
 /** `range`: the site's addresses for Services. */
 export function tabulateStack(
@@ -132,27 +154,29 @@ export function tabulateStack(
   live = NO_SERVICE_DATA,
   range: readonly string[] = [],
 ): ObservedStack {
-  const services = buildServiceStatuses(live, range);
-  const of = (type: string): ResourceStatus[] =>
-    resources.filter(({ resource }) => resource.type === `${TYPE}${type}`);
-  const vms = of("MicroVm").map((vm) => vmStatus(vm, of("Volume")));
+  const volumes = selectObserved(resources, "Volume");
+  const [cluster] = selectObserved(resources, "K0sCluster");
+  const vms = selectObserved(resources, "MicroVm").map((vm) => vmStatus(vm, volumes));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   return {
-    cluster: of("K0sCluster").map(clusterStatus)[0],
+    ...NOTHING_OBSERVED,
+    cluster: cluster && clusterStatus(cluster),
     hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
     vms,
-    members: membersOf(of("K0sNode"), of("K0sCluster")),
-    ...(services.length > 0 && { services }),
+    members: listMembers(selectObserved(resources, "K0sNode"), cluster),
+    services: live.unread === "" ? buildServiceStatuses(live, range) : NOT_READ,
     ...(live.unread !== "" && { servicesUnread: live.unread }),
     hasServiceRange: range.length > 0,
-    reports: resources.filter(({ resource }) => !OF_HOST.has(resource.type)).flatMap(listReports),
+    // The row of a hypervisor has the verdicts of these two. A check that only warns is no finding.
+    reports: resources
+      .filter(({ resource }) => !isResource(resource, "Hypervisor", "NixosSystem"))
+      .flatMap(listReports),
     ownership: ownershipIn(resources),
-    losses: [],
     isInRecovery: hosts.some((host) => host.isInRecovery),
     disks: hosts.flatMap(({ disks = [] }) => disks),
     others: resources
-      .filter(({ resource: { type }, condition }) => !OWN_ROWS.has(type) && !isCalm(condition))
-      .filter((one) => !hasNewClaims(one))
+      .filter(({ resource }) => !isResource(resource, "MicroVm", "K0sNode"))
+      .filter((one) => !isCalm(one.condition) && !hasNewClaims(one))
       .map(otherStatus),
     orphans: hosts.flatMap(({ orphans }) =>
       orphans.map(({ host, kind, name, text: what }) => ({ host, kind, name, text: what })),
@@ -162,14 +186,13 @@ export function tabulateStack(
 
 /** The names of the hypervisors that do not answer, or that the site says not to contact. */
 export const unreadHypervisors = ({ hypervisors }: ObservedStack): string[] =>
-  hypervisors.filter(({ state, isEmptied }) => state !== "ok" || isEmptied).map(({ name }) => name);
+  knownRows(hypervisors)
+    .filter(({ state, isEmptied }) => state !== "ok" || isEmptied)
+    .map(({ name }) => name);
 
 /** A new claim is work for the next `up`, but nothing has gone wrong. */
 const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
-  resource.type === `${TYPE}VolumeRetention` && condition === "drifted";
-
-/** The row of a hypervisor has their verdicts. A check that only warns is no finding. */
-const OF_HOST: ReadonlySet<string> = new Set([`${TYPE}Hypervisor`, `${TYPE}NixosSystem`]);
+  isResource(resource, "VolumeRetention") && condition === "drifted";
 
 const listReports = ({
   resource,
@@ -186,15 +209,10 @@ function hypervisorStatus(
   { host, closed, reason, remedy, room, loss }: HostStatus,
   resources: readonly ResourceStatus[],
 ): HypervisorStatus {
-  const observed = (type: string): WireMap | undefined =>
-    resources.find(
-      ({ resource }) => resource.type === `${TYPE}${type}` && resource.inputs["host"] === host,
-    )?.observed;
+  const own = resources.filter(({ resource }) => resource.inputs.host === host);
   const state = closed ?? (reason === "" ? "ok" : "unreachable");
-  const verdicts = texts.parse(observed("Hypervisor")?.["verdicts"]);
-  const rebootRequired = ["NixosSystem", "HypervisorReboot"].some(
-    (type) => observed(type)?.["rebootRequired"] === true,
-  );
+  const { verdicts = {} } = selectObserved(own, "Hypervisor")[0]?.outputs ?? {};
+  const rebootRequired = own.some(({ observed }) => observed?.rebootRequired === true);
   const failedChecks = Object.entries(verdicts)
     .filter(([, verdict]) => verdict === "failed")
     .map(([name]) => name);
@@ -210,31 +228,27 @@ function hypervisorStatus(
   return loss ? { ...row, isEmptied: true, reason: loss.what, remedy: loss.remedy } : row;
 }
 
-function clusterStatus({ resource: { inputs } }: ResourceStatus): ObservedStack["cluster"] {
-  const host = text(inputs["endpoint"]);
-  const endpoint = `https://${host.includes(":") ? `[${host}]` : host}:${API_PORT}`;
-  return { name: text(inputs["name"]), endpoint };
+function clusterStatus({ inputs }: Observed<"K0sCluster">): ObservedStack["cluster"] {
+  const { name = "", endpoint: host = "" } = inputs;
+  return { name, endpoint: `https://${host.includes(":") ? `[${host}]` : host}:${API_PORT}` };
 }
 
 function vmStatus(
-  { resource, observed, condition, paths, reason, remedy, movingOn }: ResourceStatus,
-  volumes: readonly ResourceStatus[],
+  { inputs, outputs, condition, paths, reason, remedy, movingOn }: Observed<"MicroVm">,
+  volumes: readonly Observed<"Volume">[],
 ): VmStatus {
-  const { vcpu, memory = "" } = texts.parse(resource.inputs["hardwareParts"]);
-  const sizes = volumes
-    .map((volume) => volume.resource.inputs)
-    .filter(({ vm }) => vm === resource.inputs["name"])
-    .map(({ sizeMiB }) => Number(sizeMiB));
-  const running = observed?.["running"];
+  const { name = "", host = "", address = "" } = inputs;
+  const { vcpu, memory = "" } = inputs.hardwareParts ?? {};
+  const own = volumes.filter((volume) => volume.inputs.vm === name);
   return {
-    name: text(resource.inputs["name"]),
-    hypervisor: movingOn ?? text(resource.inputs["host"]),
-    address: text(resource.inputs["address"]),
+    name,
+    hypervisor: movingOn ?? host,
+    address,
     vcpu: vcpu === undefined ? undefined : Number(vcpu),
     memoryMiB: parseSize(memory),
-    diskMiB: sizes.reduce((sum, size) => sum + size, 0),
-    running: typeof running === "boolean" ? running : null,
-    stale: observed?.["stale"] === true,
+    diskMiB: sum(own.map((volume) => volume.inputs.sizeMiB ?? 0)),
+    running: outputs.running ?? null,
+    stale: outputs.stale === true,
     ...(movingOn !== undefined && { isMoving: true }),
     condition,
     drifted: paths,
@@ -244,8 +258,9 @@ function vmStatus(
 }
 
 function otherStatus({ resource, condition, paths, reason, remedy }: ResourceStatus): OtherStatus {
-  const name = `${resource.type.slice(TYPE.length)} ${resource.id}`;
-  const hypervisor = text(resource.inputs["host"]);
+  const name = `${resource.type.slice(OWN_TOKEN_PREFIX.length)} ${resource.id}`;
+  const { host } = resource.inputs;
+  const hypervisor = typeof host === "string" ? host : "";
   return { resource: name, hypervisor, condition, drifted: paths, reason, remedy };
 }
 
@@ -255,15 +270,14 @@ export const isOnSkippedHost = (condition: ResourceStatus["condition"]): boolean
 const isCalm = (condition: ResourceStatus["condition"]): boolean =>
   condition === "ok" || isOnSkippedHost(condition);
 
-const text = (value: unknown): string => (typeof value === "string" ? value : "");
-
 /** Object -> pulumi, or a controller and its object. */
 type Ownership = Record<string, string>;
 
 /** Who changes each object of the cluster. */
 function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
+  const writers = z.record(z.string(), z.string()).catch({});
   const found = resources.flatMap(({ observed }) =>
-    Object.entries(texts.parse(observed?.["writers"])),
+    Object.entries(writers.parse(observed?.writers)),
   );
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
@@ -284,21 +298,18 @@ export interface ClusterMemberStatus {
   remedy?: string | undefined;
 }
 
-/** `clusters`: what was found of K0sCluster, which knows why a controller does not answer. */
-function membersOf(
-  nodes: readonly ResourceStatus[],
-  clusters: readonly ResourceStatus[],
+/** The cluster's resource knows why a controller does not answer. */
+function listMembers(
+  nodes: readonly Observed<"K0sNode">[],
+  cluster: Observed<"K0sCluster"> | undefined,
 ): ClusterMemberStatus[] {
-  const unavailable = texts.parse(clusters[0]?.observed?.["unavailable"]);
-  const outdated = texts.parse(clusters[0]?.observed?.["outdated"]);
+  const { unavailable = {}, outdated = {} } = cluster?.outputs ?? {};
   return nodes
-    .map(({ resource: { inputs }, observed, condition, paths, reason, remedy }) => {
-      const name = text(inputs["name"]);
+    .map(({ inputs, outputs, condition, paths, reason, remedy }) => {
+      const { name = "", role = "", hostName = name } = inputs;
       const why = reason === "" ? (unavailable[name] ?? "") : reason;
-      const state = text(observed?.["status"]) || "unknown";
-      const k0sVersion = outdated[name] ?? text(inputs["k0sVersion"]);
-      const role = text(inputs["role"]);
-      const hostName = text(inputs["hostName"]) || name;
+      const state = outputs.status || "unknown";
+      const k0sVersion = outdated[name] ?? inputs.k0sVersion ?? "";
       return {
         name,
         ...(hostName !== name && { hostName }),

@@ -1,5 +1,6 @@
 /** Works out what follows from dead or emptied hosts, so that only their findings say it. Pure. */
 import { quorumSize } from "../../../clients/k0s/members";
+import { knownRows } from "../../stack/stack";
 import type { ObservedStack } from "./observedStack";
 
 export interface HostOutage {
@@ -15,13 +16,17 @@ export interface HostOutage {
 }
 
 export function traceHostOutage({ hypervisors, vms, members }: ObservedStack): HostOutage {
-  const dead = hypervisors.filter(({ state, isEmptied }) => state === "unreachable" || isEmptied);
+  const dead = knownRows(hypervisors).filter(
+    ({ state, isEmptied }) => state === "unreachable" || isEmptied,
+  );
   const hosts = dead.map(({ name }) => name);
-  const lost = vms.filter(({ hypervisor }) => hosts.includes(hypervisor)).map(({ name }) => name);
-  const controllers = members.filter(({ role }) => role.startsWith("controller"));
+  const lost = knownRows(vms)
+    .filter(({ hypervisor }) => hosts.includes(hypervisor))
+    .map(({ name }) => name);
+  const controllers = knownRows(members).filter(({ role }) => role.startsWith("controller"));
   const left = controllers.filter(({ name }) => !lost.includes(name));
   // A host that only rejects the login still runs its VMs, so the API may answer.
-  const isApiRead = members.some(({ state }) => state === "ready");
+  const isApiRead = knownRows(members).some(({ state }) => state === "ready");
   return {
     hosts,
     vms: lost,

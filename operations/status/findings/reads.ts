@@ -2,6 +2,7 @@
 import type { FailedRead } from "../../../base/partialReads";
 import { getOrCreate } from "../../../contract/collections";
 import { shortList } from "../../../contract/plural";
+import { knownRows } from "../../stack/stack";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -15,12 +16,14 @@ type Failure = FailedRead & { remedy?: string | undefined };
 
 export function findFailedReads(stack: ObservedStack): StackFinding[] {
   const outage = traceHostOutage(stack);
-  const stopped = stack.vms.filter((one) => one.running === false && one.condition === "drifted");
+  const stopped = knownRows(stack.vms).filter(
+    (one) => one.running === false && one.condition === "drifted",
+  );
   const down = [...outage.vms, ...stopped.map(({ name }) => name)];
   const failures = [
     ...listFailuresOnHosts(stack, outage.hosts),
     ...(outage.hidesCluster ? [] : listFailuresInCluster(stack)),
-    ...(stack.failedReads ?? []),
+    ...stack.failedReads,
   ].filter(({ reason, vm = "" }) => !outage.explains(reason) && !down.includes(vm));
 
   const byReason = new Map<string, Failure[]>();
@@ -39,10 +42,10 @@ const isUnread = ({ condition }: { condition: string }): boolean => condition ==
 function listFailuresOnHosts(stack: ObservedStack, dead: readonly string[]): Failure[] {
   const { vms, others, hypervisors, clusterBackups } = stack;
   const ofResources = [
-    ...vms.map((one) => ({ ...one, part: one.name })),
+    ...knownRows(vms).map((one) => ({ ...one, part: one.name })),
     ...others.filter((one) => one.hypervisor !== "").map((one) => ({ ...one, part: one.resource })),
   ].filter((one) => isUnread(one) && !dead.includes(one.hypervisor));
-  const ofBackups = hypervisors.flatMap(({ name, state }) => {
+  const ofBackups = knownRows(hypervisors).flatMap(({ name, state }) => {
     const reason = clusterBackups?.unread[name];
     return reason === undefined || state !== "ok" ? [] : { part: `the backups on ${name}`, reason };
   });
@@ -54,7 +57,9 @@ function listFailuresInCluster(stack: ObservedStack): Failure[] {
   const ifFailed = (part: string, reason: string | undefined): Failure[] =>
     reason === undefined ? [] : [{ part, reason }];
   return [
-    ...members.filter(isUnread).map((one) => ({ ...one, part: one.name })),
+    ...knownRows(members)
+      .filter(isUnread)
+      .map((one) => ({ ...one, part: one.name })),
     ...others
       .filter((one) => isUnread(one) && one.hypervisor === "")
       .map((one) => ({ ...one, part: one.resource })),

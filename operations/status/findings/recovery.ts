@@ -7,7 +7,7 @@ import type { ObservedStack } from "./observedStack";
 const RECOVERY = "recovery";
 
 export function findOpenRecovery({ isInRecovery }: ObservedStack): StackFinding[] {
-  if (isInRecovery !== true) return [];
+  if (!isInRecovery) return [];
   const what = "A recovery has not ended, so VMs and the data of claims can still be missing.";
   const remedy = `Unless it still runs, continue it before anything else: ${ownCommand("recover")}`;
   return [asFault("data", RECOVERY, what, remedy)];
@@ -17,13 +17,13 @@ export function findOpenRecovery({ isInRecovery }: ObservedStack): StackFinding[
 const INDEPENDENT: readonly FindingTopic[] = ["host", "disk"];
 
 /** Whether old VMs run beside their successors, or a recovery is open. */
-export const hasOneNextStep = ({ returnedHosts = [], isInRecovery }: ObservedStack): boolean =>
-  returnedHosts.length > 0 || isInRecovery === true;
+export const hasOneNextStep = ({ returnedHosts, isInRecovery }: ObservedStack): boolean =>
+  returnedHosts.length > 0 || isInRecovery;
 
 /** The other findings can then be its effects. They stay, but their remedies must wait. */
 export function deferRemedies(stack: ObservedStack, findings: StackFinding[]): StackFinding[] {
   if (!hasOneNextStep(stack)) return findings;
-  const host = stack.returnedHosts?.[0]?.host;
+  const host = stack.returnedHosts[0]?.host;
   const remedy = host ? `First stop the old VMs of ${host}.` : "First finish the recovery.";
   const keepsRemedy = (one: StackFinding): boolean =>
     one.object === (host ?? RECOVERY) || one.remedy === "" || INDEPENDENT.includes(one.topic);

@@ -1,6 +1,7 @@
 /** The findings about resources: what is not as recorded, and what their reads report. Pure. */
 import { siteKeyForProperty } from "../../../contract/changes/siteWords";
 import { ownCommand } from "../../../contract/commands";
+import { knownRows } from "../../stack/stack";
 import { asFault, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ClusterMemberStatus, ObservedStack, VmStatus } from "./observedStack";
@@ -17,9 +18,13 @@ const differs = ({ condition }: { condition: string }): boolean =>
 
 export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
   const outage = traceHostOutage(stack);
-  const down = stack.vms.filter((vm) => vm.isMoving ?? (differs(vm) && vm.running !== true));
+  const down = knownRows(stack.vms).filter(
+    (vm) => vm.isMoving ?? (differs(vm) && vm.running !== true),
+  );
   const explained = [...outage.vms, ...down.map(({ name }) => name)];
-  const members = stack.members.filter((one) => differs(one) && !explained.includes(one.name));
+  const members = knownRows(stack.members).filter(
+    (one) => differs(one) && !explained.includes(one.name),
+  );
   const others = stack.others.filter(
     (one) =>
       differs(one) &&
@@ -27,7 +32,7 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
       !(outage.hidesCluster && one.hypervisor === ""),
   );
   return [
-    ...stack.vms
+    ...knownRows(stack.vms)
       .filter(({ name }) => !outage.vms.includes(name))
       .flatMap((vm) => judgeVm(vm) ?? []),
     ...members.map(judgeMember),
@@ -86,7 +91,7 @@ export function findReportedTroubles(stack: ObservedStack): StackFinding[] {
   return [...found.values()];
 }
 
-export function findPendingWork({ unfinished = [] }: ObservedStack): StackFinding[] {
+export function findPendingWork({ unfinished }: ObservedStack): StackFinding[] {
   return unfinished.map(({ object, what, remedy }) =>
     asWarning("unfinished", object, what, remedy),
   );

@@ -10,6 +10,8 @@ import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
 import { rangeText } from "../../../contract/loadBalancer";
 import { list } from "../../../contract/plural";
+import { knownRows } from "../../stack/stack";
+import type { Rows } from "../../stack/stack";
 import type { ServiceObservations } from "../../stack/stackObserver";
 import { asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -163,11 +165,11 @@ function whyUnannounced(service: LoadBalancerService, cluster: Cluster): Cause |
 
 /** One finding for each cause. A site without a range has not asked for addresses. */
 export function findUnreachableServices(stack: {
-  services?: readonly ServiceStatus[] | undefined;
-  hasServiceRange?: boolean;
+  services: Rows<ServiceStatus>;
+  hasServiceRange: boolean;
 }): StackFinding[] {
   const byCause = new Map<string, { names: string[]; remedy: string }>();
-  for (const { name, state, reason, remedy } of stack.services ?? []) {
+  for (const { name, state, reason, remedy } of knownRows(stack.services)) {
     if (reason === "") continue;
     getOrCreate(byCause, `${state}: ${reason}`, () => ({ names: [], remedy })).names.push(name);
   }

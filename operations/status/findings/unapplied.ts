@@ -1,8 +1,11 @@
 /** What the site file has and the stack lacks, and the reverse, for `status`. Pure. */
+import { z } from "zod";
 import { parseUrn } from "../../../base/urn";
 import { COMPONENT_PREFIX } from "../../../contract/components";
 import { shortList } from "../../../contract/plural";
+import type { ResourceType } from "../../../contract/resources";
 import type { SiteModel } from "../../../site/model";
+import { isResource } from "../../pulumi/resources";
 import type { StackState } from "../../stack/state";
 import type { VmStatus } from "./observedStack";
 
@@ -21,10 +24,8 @@ export function describeUnappliedEdits(
   const sites = declared.filter(({ type }) => type === `${COMPONENT_PREFIX}Site`);
   // The stack's site file is at most a part of a program with several sites.
   if (sites.length > 1 || (sites.length === 0 && resources.length > 0)) return [];
-  const namesOf = (kind: string): string[] =>
-    resources
-      .filter(({ type }) => type === `microvm:index:${kind}`)
-      .map(({ urn }) => parseUrn(urn).name);
+  const namesOf = (type: ResourceType): string[] =>
+    resources.filter((one) => isResource(one, type)).map(({ urn }) => parseUrn(urn).name);
   // Only the copies of such a site have VMs.
   if (site.copies !== undefined && site.copy === undefined && resources.length === 0) return [];
   const hosts = site.hypervisors.filter(({ forget }) => !forget).map(({ name }) => name);
@@ -33,7 +34,7 @@ export function describeUnappliedEdits(
   const members = wanted.filter(({ role }) => role !== undefined).map(({ name }) => name);
   const existing = vms.map(({ name }) => name);
   const hasCluster = namesOf("K0sCluster").length > 0;
-  const hasFlux = resources.some(({ type }) => /:Flux(HandOver|Watch)$/.test(type));
+  const hasFlux = resources.some((one) => isResource(one, "FluxHandOver", "FluxWatch"));
   const lacksSeed = (seed: string): boolean =>
     !namesOf("Seed").some((one) => one.startsWith(`${seed}-`));
   const missing = [
@@ -57,8 +58,9 @@ export function describeUnappliedEdits(
     ...sentence("Not in the site, but not removed", extra),
     ...sentence("With another size in the site", named("VM", resized)),
   ];
-  const recorded = sites[0]?.outputs?.["siteDigest"];
-  const isEdited = typeof recorded === "string" && !digests.includes(recorded);
+  const recorded = z.object({ siteDigest: z.string() }).safeParse(sites[0]?.outputs)
+    .data?.siteDigest;
+  const isEdited = recorded !== undefined && !digests.includes(recorded);
   return found.length === 0 && isEdited ? ["The site file has changed since the last up"] : found;
 }
 

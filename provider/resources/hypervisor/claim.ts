@@ -23,7 +23,7 @@ import {
   hostClaimsDigest,
   claimCoversCluster,
   hostClaimText,
-  claimedOnDestroy,
+  recordedOnDestroy,
   otherClaims,
   ownSharedClaim,
   sharedClaimName,
@@ -59,7 +59,7 @@ type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean };
 function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): string | undefined {
   if (wanted.erase !== undefined) return "erase";
   // Older releases have recorded `erase` only in the state.
-  return wanted.hadErase || claimedOnDestroy(facts, urn) !== undefined ? "keep" : undefined;
+  return wanted.hadErase || recordedOnDestroy(facts, urn) !== undefined ? "keep" : undefined;
 }
 
 /** A copy records no reserve, which would bind lasting stacks. */
@@ -84,7 +84,7 @@ function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTer
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
 function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
-  if (claimedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
+  if (recordedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
   if (!wanted.shared) return true;
   const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
   return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));

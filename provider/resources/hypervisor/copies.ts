@@ -10,7 +10,7 @@ import { parseUrn, urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../lifecycle/resource";
 import { hostClaimText, sharedClaimName } from "./hostRecords";
-import { erasureScopeOfClaim, listStack, notACopyError } from "./stackObjects";
+import { erasureScopeOfTenancy, listStack, notACopyError } from "./stackObjects";
 import { describeStack } from "./reservations";
 
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
@@ -32,7 +32,7 @@ export async function refuseCopyOverOldData(
   before: Inputs | undefined,
 ): Promise<void> {
   const { urn } = context;
-  const claimed = erasureScopeOfClaim(facts, urn);
+  const claimed = erasureScopeOfTenancy(facts, urn);
   const known = before === undefined ? [] : claimed.vms;
   const vms = wants.map(({ name }) => name).filter((name) => !known.includes(name));
   const isKnown = (name: string): boolean =>

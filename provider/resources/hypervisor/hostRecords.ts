@@ -58,7 +58,7 @@ export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> &
   Pick<OwnershipRecord, "onDestroy">;
 
 /** `onDestroy` of the stack's claim. A state can be older, so it must not erase against `keep`. */
-export function claimedOnDestroy(facts: HostFacts, urn: string): string | undefined {
+export function recordedOnDestroy(facts: HostFacts, urn: string): string | undefined {
   const values = [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
     .map((name) => hostClaimText(facts, name))
     .filter((text) => isOfStack(text, urn))

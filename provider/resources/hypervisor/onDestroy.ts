@@ -10,8 +10,8 @@ import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import type { Context } from "../../lifecycle/resource";
 import { hasHostClaim, releaseHostClaim } from "./claim";
-import { claimedOnDestroy } from "./hostRecords";
-import { erasureScopeOfClaim, eraseCopy, eraseStackData, listStack } from "./stackObjects";
+import { recordedOnDestroy } from "./hostRecords";
+import { erasureScopeOfTenancy, eraseCopy, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
 export function destroyScope({ wants, erase }: Inputs): Scope {
@@ -48,7 +48,7 @@ function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
 
 /** Says why an older state with `onDestroy: erase` erases nothing. Undefined if it may erase. */
 function explainWithdrawal({ urn }: Context, host: string, facts: HostFacts): string | undefined {
-  if (claimedOnDestroy(facts, urn) !== "keep") return undefined;
+  if (recordedOnDestroy(facts, urn) !== "keep") return undefined;
   return (
     `${host} ignores onDestroy: erase of the state, because a later up has removed that. ` +
     `Only this erases its data: ${ownCommand("destroy --erase")}`
@@ -99,7 +99,7 @@ export async function releaseOrEraseHost(
     log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
     return releaseHostClaim(context, host);
   }
-  const claimed = erasureScopeOfClaim(facts, urn);
+  const claimed = erasureScopeOfTenancy(facts, urn);
   if (copyOf !== undefined && claimed.isCopy) {
     const remedy = `Run: ${ownProjectCommand(`copy up HOLDER --stack ${copyOf}`)}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });

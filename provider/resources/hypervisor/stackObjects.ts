@@ -4,7 +4,7 @@
  *
  * An example: the `up` of `dev-2`, a temporary copy of a site, was killed, and its state lacks a
  * VM.
- * 1. `erasureScopeOfClaim` reads the stack's claim, the record that reserves its part of the host.
+ * 1. `erasureScopeOfTenancy` reads the stack's claim, the record that reserves its part of the host.
  *    The claim names the VM, and says that the stack is a copy.
  * 2. `objectsOn` lists the images and the records of the stack.
  * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
@@ -131,7 +131,7 @@ export async function eraseStackData(context: Context, name: string, scope: Scop
  * clusters. It is complete for a copy, which writes its claim before anything else, and removes it
  * last.
  */
-export function erasureScopeOfClaim(facts: HostFacts, urn: string): Scope {
+export function erasureScopeOfTenancy(facts: HostFacts, urn: string): Scope {
   const { copy, wants = [], leaving = [] } = ownSharedClaim(facts, urn) ?? {};
   const vms = [...wants, ...leaving].map(({ name }) => name);
   return { isCopy: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
@@ -143,7 +143,7 @@ export function erasureScopeOfClaim(facts: HostFacts, urn: string): Scope {
  */
 export async function objectsOn(context: Context, host: string): Promise<StackObjects | undefined> {
   const facts = await context.pool.get(host).readAgain(context);
-  const scope = erasureScopeOfClaim(facts, context.urn);
+  const scope = erasureScopeOfTenancy(facts, context.urn);
   const { data, identities, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
@@ -179,7 +179,7 @@ export async function eraseCopy(
 ): Promise<void> {
   const attempt = async (): Promise<void> => {
     const facts = await context.pool.get(host).read(context);
-    const scope = erasureScopeOfClaim(facts, context.urn);
+    const scope = erasureScopeOfTenancy(facts, context.urn);
     if (!scope.isCopy) return;
     if (listed !== undefined) await requireListed(context, host, scope, listed);
     await Promise.all(ownVms(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));

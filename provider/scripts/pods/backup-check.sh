@@ -1,6 +1,6 @@
 #!/bin/bash
 # shellcheck shell=bash
-# needs: backup-store
+# needs: backup-store backup-verdicts
 # The daily check of the backups, in a pod with K8up's image. It asks the store itself:
 # 1. Does the cluster, and each claim that should have one, have a fresh and complete backup?
 # 2. Is today's share of the data intact? The share advances only then, so damage stays reported.
@@ -66,18 +66,6 @@ read_back() {
   fault damaged "$RESTIC_REPOSITORY: $(first_error)" "$repository"
 }
 
-# The time of a snapshot has fractions of a second, and the zone of its maker. One from a clock
-# that was ahead would pass for fresh until that day.
-# shellcheck disable=SC2016
-TIMES='
-  def seconds: (.[:19] + "Z" | fromdate) - (
-    if endswith("Z") then 0
-    else (if .[-6:-5] == "-" then -60 else 60 end)
-      * ((.[-5:-3] | tonumber) * 60 + (.[-2:] | tonumber)) end);
-  def shown: todate | "\(.[:10]) \(.[11:16]) UTC";
-  def is_future: . > now + 3600;
-  def is_older($hours): now - . > $hours * 3600;'
-
 # A controller need not be a Node, but it renews a lease while it runs.
 check_members() {
   local stopped joined name kind since
@@ -120,10 +108,9 @@ check_other_clusters() {
 }
 
 check_cluster() {
-  local repository=cluster schedule hours=30 identity newest failure
+  local repository=cluster schedule identity newest failure
   schedule=$(jq --raw-output .data.clusterSchedule "$work/settings")
   [[ $schedule != none ]] || return 0
-  [[ $schedule != weekly ]] || hours=174
   export RESTIC_REPOSITORY=$store.cluster
   list_snapshots "$work/snapshots" || return 0
   identity=$(cluster_identity)
@@ -134,84 +121,19 @@ check_cluster() {
   newest=$(jq --arg host "$identity" "$TIMES"'
     map(select(.hostname == $host) | .time |= seconds | select(.time | is_future | not))
     | max_by(.time)' "$work/snapshots")
-  jq --compact-output --argjson hours "$hours" --arg failure "$failure" "$TIMES"'
-    if $failure != "" then $failure
-    elif . == null then "the store has none"
-    elif .time | is_older($hours) then "the newest in the store is of \(.time | shown)"
-    else empty end | {kind: "cluster", cause: .}' <<<"$newest" >>"$work/faults"
+  judge_cluster_backup "$schedule" "$failure" <<<"$newest" >>"$work/faults"
   [[ $newest != null ]] || return 0
   # A recovery would use this one, and it is replaced before its share comes.
   read_back dump "$(jq --raw-output .id <<<"$newest")" /
   read_back check --read-data-subset="$share/$READ_DAYS"
 }
 
-# K8up calls a backup a success also if a claim has failed, so the receipts decide.
 check_claims() {
   local repository=claims
   export RESTIC_REPOSITORY=$store
   kube get schedules.k8up.io,persistentvolumeclaims --all-namespaces --output=json >"$work/objects"
   list_snapshots "$work/snapshots" || return 0
-  jq --compact-output --slurp "$TIMES"'
-    . as [$settings, $objects, $snapshots]
-    | ($settings.data.claimHours | tonumber) as $hours
-    | ($objects.items | map(select(.kind == "Schedule" and .spec.backup).metadata)) as $schedules
-    | ( ($settings.data.namespaces | fromjson)
-        + ($schedules | map(select(.name == "claim-backups").namespace)) ) as $namespaces
-    | ($schedules | INDEX(.namespace)) as $schedules
-    | ($snapshots | map(.time |= seconds)) as $snapshots
-    | ($snapshots | INDEX("\(.hostname) \(.paths[0]) \(.time)")) as $data
-    | ( [ $snapshots[]
-          | select(.paths[0] | startswith("/receipt?"))
-          | {hostname, time} + (.paths[0][9:] | split("&") | map(split("=") | {(.[0]): .[1]}) | add)
-        ] | group_by([.hostname, .claim]) | INDEX("\(.[0].hostname)/\(.[0].claim)") ) as $receipts
-
-    | $objects.items[]
-    | select(.kind == "PersistentVolumeClaim")
-    | .spec.volumeName as $volume
-    | .metadata
-    | (.annotations // {}) as $marks
-    | select(.deletionTimestamp == null)
-    | select($marks["k8up.io/backup"] // "t" | ascii_downcase | IN("1", "t", "true"))
-    | select(any(.ownerReferences[]?; .kind == "Pod" and .controller) | not)
-    | "\(.namespace)/\(.name)" as $claim
-    | ($receipts[$claim] // [] | sort_by(.time)) as $all
-    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $accepted
-    | (.creationTimestamp | fromdate) as $made
-    | ($all | map(select((.volume // $volume) != $volume))) as $others
-    # Those of a second writer, as in clients/k8up/history.ts.
-    | ( $others
-        | map(select(.time > $made and ($accepted or (.since | values | seconds) > $made)))
-      ) as $foreign
-    | ([$marks["pulumi-microvm/accepted"] | values | select(endswith("Z")) | seconds] | max)
-        as $declined_until
-    | ($all - $others | map(select(.volume or $foreign == []))) as $own
-    | ($own | map(select(.time | is_future | not))) as $past
-    | ( $past
-        | map(select(.result == "complete" and $data["\(.hostname) /data/\(.claim) \(.time)"]))
-        | last.time ) as $newest
-    | ([., $schedules[.namespace], $settings.metadata | .creationTimestamp // empty | fromdate]
-        | max) as $expected_since
-    | ( [$foreign[].time | select($volume and . > $declined_until and (is_future | not))]
-        | max | values | {kind: "writer", cause: "its last backup is of \(shown)"} ),
-      if $volume == null then
-        select($all != []) | {kind: "unbound", cause: "it has backups, but no volume"}
-      elif .namespace | IN($namespaces[]) | not then
-        # A Schedule of the user can have another store. The claim of Gitea is filled by up.
-        select($schedules[.namespace] == null and .name != "gitea-shared-storage")
-        | select($expected_since | is_older($hours))
-        | {kind: "unscheduled", cause: "its namespace has no schedule"}
-      elif $others != $foreign and ($accepted | not) then
-        {kind: "replaced", cause: "it has a new volume, and its backup was not restored"}
-      elif $schedules[.namespace] == null then {cause: "its namespace has no schedule"}
-      elif ($past | last.result // "complete") != "complete" then
-        {cause: "its last backup could not read all files"}
-      elif $newest != null then
-        select($newest | is_older($hours))
-        | {cause: "the newest in the store is of \($newest | shown)"}
-      elif $own != [] or ($expected_since | is_older($hours)) then {cause: "the store has none"}
-      else empty end
-    | {kind: "claim", claim: $claim} + .
-  ' "$work/settings" "$work/objects" "$work/snapshots" >>"$work/faults"
+  judge_claims "$work/settings" "$work/objects" "$work/snapshots" >>"$work/faults"
   [[ $(jq length "$work/snapshots") == 0 ]] ||
     read_back check --read-data-subset="$share/$READ_DAYS"
 }

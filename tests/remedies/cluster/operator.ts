@@ -16,7 +16,7 @@ import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { isApiStopped } from "../../../provider/lifecycle/stoppedApi";
 import type { ContextMaker } from "../../../operations/machines/restartVms";
-import type { StackResource } from "../../../operations/stack/orphans";
+import type { StackResource } from "../../../operations/stack/stack";
 import { checkProviderConfig } from "../../../provider/protocol/configuration";
 import { Stack, checked, resource } from "../../scripts/stack";
 import type { Program } from "../../scripts/stack";

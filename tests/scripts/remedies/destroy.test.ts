@@ -32,8 +32,8 @@ jest.mock("../../../operations/stack/state", () => ({
 jest.mock("../../../operations/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
 jest.mock("../../../operations/pulumi/stackLock", () => ({ refuseLockedStack: jest.fn() }));
 jest.mock("../../../operations/stack/site", () => ({ readSiteQuietly: () => mockSite }));
-jest.mock("../../../operations/pulumi/runner", () => ({
-  ...jest.requireActual<object>("../../../operations/pulumi/runner"),
+jest.mock("../../../operations/pulumi/stacks", () => ({
+  ...jest.requireActual<object>("../../../operations/pulumi/stacks"),
   watchState: () => mockRequireSameState,
 }));
 
@@ -70,7 +70,7 @@ function currentState(): StackState {
 function engineDoes(work: () => Promise<unknown>, code = 0): void {
   jest
     .mocked(runPulumiWithProgress)
-    .mockImplementation(async (_screen, _shown, _start, confirmation) => {
+    .mockImplementation(async (_screen, _shown, { confirmation }) => {
       stack.confirmation = work === destroyStack ? confirmation : undefined;
       try {
         await work();

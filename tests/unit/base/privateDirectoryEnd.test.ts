@@ -9,7 +9,7 @@ import {
 } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
 import { handleClosedTerminal, runInterruptibly } from "../../../operations/terminal/interrupt";
-import { startPulumi } from "../../../operations/pulumi/runner";
+import { runEngine } from "../../../operations/pulumi/engine";
 import { checkout } from "../../../lab/paths";
 
 const afterSignal = (signal: string, first = "") =>
@@ -54,7 +54,10 @@ test("what Pulumi leaves in TMPDIR goes with it, also if it is killed", async ()
   const PATH = mkdtempSync(join(tmpdir(), "programs-"));
   const script = '#!/bin/sh\necho key >"$TMPDIR/file" && printf %s "$TMPDIR/file"\nkill -9 $$\n';
   writeFileSync(join(PATH, "pulumi"), script, { mode: 0o755 });
-  const { stdout } = await startPulumi([], { env: { PATH } }).finished;
+  const environment = jest.replaceProperty(process, "env", { PATH });
+  const run = { directory: PATH, stack: "prod", args: [] };
+  const { stdout } = (await runEngine("up", run, () => Promise.resolve())).ended;
+  environment.restore();
   rmSync(PATH, { recursive: true });
   expect(stdout).toMatch(/\/file$/);
   expect(existsSync(stdout)).toBe(false);

@@ -8,7 +8,7 @@ import { isSiteModule } from "../../../../base/project";
 import { EXAMPLE_AGE_KEY } from "../../../../components/gitops/exampleKey";
 import { pulumiCommand } from "../../../../contract/commands";
 import { isEmptyYaml } from "../../../../gitops/tree/noObjects";
-import { stackSecrets, setStackSecret } from "../../../pulumi/runner";
+import { stackSecrets, setStackSecret } from "../../../pulumi/config";
 import { CliError, EXIT, errorText } from "../../../terminal/errors";
 import { withSavedPassphrase } from "../../../terminal/passphrase";
 import type { Terminal } from "../../../terminal/terminal";
@@ -47,10 +47,10 @@ export async function finishGitOpsSetup(
 
 /** Existing secrets stay. */
 async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetup): Promise<void> {
-  const { directory, stack, root } = init;
-  const secrets = await stackSecrets(directory, stack);
+  const { directory, root } = init;
+  const secrets = await stackSecrets(init);
   if (!secrets.has("giteaPassword")) {
-    await setStackSecret(directory, stack, "giteaPassword", randomBytes(24).toString("hex"));
+    await setStackSecret(init, "giteaPassword", randomBytes(24).toString("hex"));
   }
 
   const rules =
@@ -58,7 +58,7 @@ async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetu
   const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
   if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
     const own = readIfExists(copiesKeyFile) ?? (await newKey(copiesKeyFile));
-    await setStackSecret(directory, stack, "ageKey", own);
+    await setStackSecret(init, "ageKey", own);
   }
   const hasKey = copiesKeyFile !== undefined || secrets.has("ageKey");
   if (hasKey && !hasExample) return;
@@ -75,7 +75,7 @@ async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetu
     const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_AGE_KEY, recipient);
     writeAtomically(join(directory, SOPS), text, 0o666);
   }
-  if (!hasKey) await setStackSecret(directory, stack, "ageKey", key);
+  if (!hasKey) await setStackSecret(init, "ageKey", key);
 }
 
 /** age-keygen creates the file with mode 0600, and overwrites none. */

@@ -52,7 +52,10 @@ async function printed(json: boolean): Promise<string> {
 
 test("the text ends with the command that reaches the app of this copy", async () => {
   expect(await printed(false)).toMatch(/^dev-2 is up .*\nTo reach a\/b:\n +curl \S+192.0.2.9\/$/);
-  expect(tryPulumi).toHaveBeenCalledWith(".", expect.arrayContaining(["--stack=org/dev-2"]));
+  expect(tryPulumi).toHaveBeenCalledWith(
+    expect.objectContaining({ stack: "org/dev-2" }),
+    expect.anything(),
+  );
 });
 
 test("--json prints only JSON", async () => {

@@ -16,7 +16,7 @@ describe("apply", () => {
     await review();
     expect((await run("-s", "prod", "apply")).code).toBe(0);
     expect(ups()).toEqual([
-      expect.stringMatching(/^up --yes --skip-preview .* --suppress-outputs .* --stack=prod$/),
+      expect.stringMatching(/^up --yes --skip-preview --suppress-outputs .* --stack=prod$/),
     ]);
   });
 

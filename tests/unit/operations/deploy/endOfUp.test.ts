@@ -1,7 +1,7 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
 import { ProviderError } from "../../../../base/errors";
-import { appsToComeBack, objectsChangedByFlux } from "../../../../operations/deploy/up";
+import { appsToComeBack, objectsChangedByFlux } from "../../../../operations/deploy/result";
 import { awaitServiceAddresses, inspectApps } from "../../../../operations/deploy/appAddresses";
 import { repeatAfterErrors } from "../../../../operations/deploy/appAddresses";
 import * as repository from "../../../../operations/deploy/repository";

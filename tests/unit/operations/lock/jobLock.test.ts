@@ -6,7 +6,7 @@ import { hostname, tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { PULUMI_PROCESS_TAG } from "../../../../operations/lock/backend";
 import { withJobLock } from "../../../../operations/lock/jobLock";
-import type { OnEngineStart } from "../../../../operations/lock/jobLock";
+import type { OnPulumiStart } from "../../../../operations/pulumi/runner";
 import { HEARTBEAT_TAG, copyLockName, newLockMarker } from "../../../../operations/lock/markers";
 import { resolveStack } from "../../../../operations/pulumi/selection";
 import type { Terminal } from "../../../../operations/terminal/terminal";
@@ -39,7 +39,7 @@ const terminal: Terminal = {
 
 const stacks = (): string[] => readdirSync(join(directory, "stacks"));
 const isLocked = (): boolean => existsSync(join(directory, "locked"));
-const job = <T>(work: (onStart?: OnEngineStart) => Promise<T>): Promise<T> =>
+const job = <T>(work: (onStart?: OnPulumiStart) => Promise<T>): Promise<T> =>
   withJobLock(terminal, { directory, stack: "prod", recoverLock: true }, work);
 
 function addStack(name: string, tags: Record<string, string> = {}): void {

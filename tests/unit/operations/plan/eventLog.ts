@@ -1,6 +1,7 @@
 /** Event logs for unit tests, in the form of the engine's. */
 import { buildPreview } from "../../../../operations/plan/build";
-import type { PreviewResult, PulumiRunOutput } from "../../../../operations/plan/build";
+import type { PreviewResult } from "../../../../operations/plan/build";
+import type { PulumiRunOutput } from "../../../../operations/pulumi/engine";
 
 const SECRET = { "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270" };
 

@@ -2,7 +2,8 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../../base/adviceFile";
-import { readConfigValue, cliCommandForStack } from "../../../../operations/pulumi/runner";
+import { readConfigValue } from "../../../../operations/pulumi/config";
+import { cliCommandForStack } from "../../../../operations/terminal/advice";
 import { extractStackOptions } from "../../../../operations/terminal/target";
 import { ownCommand } from "../../../../contract/commands";
 import { StackHosts } from "../../../../operations/stack/stackHosts";

@@ -16,7 +16,9 @@ test.each([{ deployment: {} }, { deployment: { resources: [] } }])(
     writeFileSync(place("Pulumi.yaml"), "name: site\n");
     mkdirSync(place("stacks"), { recursive: true });
     writeFileSync(place("stacks/prod.yaml"), SITE);
-    expect(await readStackState(makeStdioTerminal(), place(""), "me/site/prod")).toMatchObject({
+    expect(
+      await readStackState(makeStdioTerminal(), { directory: place(""), stack: "me/site/prod" }),
+    ).toMatchObject({
       config: { hosts: { hv1: { address: "10.0.0.1" } } },
       resources: [],
       // Objects on the hosts belong to this stack if their URN begins like this.
@@ -31,7 +33,13 @@ test("an empty state has the cluster of the site only for a caller that asks for
   mkdirSync(place("stacks"), { recursive: true });
   writeFileSync(place("stacks/prod.yaml"), CLUSTER_SITE);
   const clusterWith = async (fromSite?: EmptyStateFallback) =>
-    (await readStackState(makeStdioTerminal(), place(""), "me/site/prod", fromSite)).config.cluster;
+    (
+      await readStackState(
+        makeStdioTerminal(),
+        { directory: place(""), stack: "me/site/prod" },
+        fromSite,
+      )
+    ).config.cluster;
   expect(await clusterWith("hosts and cluster")).toMatchObject({
     members: { kc1: { host: "hv1", role: "controller" } },
   });

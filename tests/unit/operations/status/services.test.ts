@@ -159,9 +159,11 @@ describe("the loss of a hypervisor", () => {
 
   /** Each hypervisor has a controller. */
   function layout(workers: string[], more: object = {}) {
+    const address = (host: string, role: string) =>
+      `192.0.2.${HOSTS.indexOf(host) + (role === "worker" ? 20 : 10)}`;
     const member = (host: string, role: string) => [
       `${role}-${host}`,
-      { host, role, address: `${role}.${host}` },
+      { host, role, address: address(host, role) },
     ];
     const members: unknown = Object.fromEntries([
       ...HOSTS.map((host) => member(host, "controller")),
@@ -169,7 +171,7 @@ describe("the loss of a hypervisor", () => {
     ]);
     return buildClusterLayout([
       ...HOSTS.map((host) => ({ urn: urnOf("Hypervisor", host), inputs: { host } })),
-      { urn: urnOf("K0sCluster", "a"), inputs: { endpoint: "controller.hv1", members, ...more } },
+      { urn: urnOf("K0sCluster", "a"), inputs: { endpoint: "192.0.2.10", members, ...more } },
     ]);
   }
   const ranged = { serviceAddresses: RANGE };

@@ -10,7 +10,7 @@ import { openBackup, verifyBackup } from "../../../../../operations/backups/clus
 import { backupTime, backupCheckHint } from "../../../../../operations/backups/cluster/backup";
 import { restoreCommand } from "../../../../../operations/backups/cluster/restore";
 import { exitCodeForError } from "../../../../../operations/terminal/errors";
-import { ask } from "../../../../../operations/terminal/question";
+import { confirmByTypingName } from "../../../../../operations/terminal/question";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
 import type { Terminal } from "../../../../../operations/terminal/terminal";
 import {
@@ -22,7 +22,9 @@ import { contextOf, lockAnswering } from "../../../provider/context";
 import { identity } from "../../../clients/kube/apiServer";
 import { parseCommandLine } from "../../../cli/commandLine";
 
-jest.mock("../../../../../operations/terminal/question", () => ({ ask: jest.fn() }));
+jest.mock("../../../../../operations/terminal/question", () => ({
+  confirmByTypingName: jest.fn(),
+}));
 jest.mock("../../../../../operations/stack/cluster", () => ({ withStackCluster: jest.fn() }));
 jest.mock("../../../../../provider/resources/k0sCluster/restore", () => ({
   planClusterRestore: jest.fn(),
@@ -163,9 +165,9 @@ describe("restore changes nothing", () => {
       .mocked(withStackCluster)
       .mockImplementation((_terminal, _flags, work) => work({ context, caFingerprint: undefined }));
     jest.mocked(planClusterRestore).mockResolvedValue(plan);
-    jest.mocked(ask).mockImplementation(() => {
+    jest.mocked(confirmByTypingName).mockImplementation(() => {
       duringQuestion?.();
-      return Promise.resolve("production");
+      return Promise.resolve();
     });
     const flags = { directory, stack: "prod", yes: false, force: false };
     return restoreCommand(terminal, backup(), flags);
@@ -173,14 +175,14 @@ describe("restore changes nothing", () => {
 
   test("if the file is replaced while the question is open", async () => {
     expect(await restore(backup).catch(exitCodeForError)).toBe(4);
-    expect(jest.mocked(ask).mock.calls[0]?.[0]).toContain("in the stack prod");
+    expect(jest.mocked(confirmByTypingName).mock.calls[0]?.[1]).toContain("in the stack prod");
     expect(restoreCluster).not.toHaveBeenCalled();
   });
 
   test("and asks nothing, if another process has the lock of the cluster", async () => {
     lockElsewhere();
     await expect(restore()).rejects.toThrow("prod is locked by drain hv1");
-    expect(ask).not.toHaveBeenCalled();
+    expect(confirmByTypingName).not.toHaveBeenCalled();
     expect(restoreCluster).not.toHaveBeenCalled();
   });
 

@@ -38,9 +38,12 @@ test.each([24, 32, 48, 64])("a second stack leaves the first room to grow in %i 
   const hosts = [1, 2].map((number) => hostOf(number, memory(gib)));
   const claim = (stack: string): number[] => {
     for (const { host, kind, memoryMiB } of cluster(hosts) ?? []) {
-      const { claims } = host.facts;
-      const claimed = new Map(claims.memoryMiB).set(`${stack}-${kind}`, memoryMiB);
-      host.facts = { ...host.facts, claims: { ...claims, stacks: [stack], memoryMiB: claimed } };
+      const { tenancies } = host.facts;
+      const claimed = new Map(tenancies.memoryMiB).set(`${stack}-${kind}`, memoryMiB);
+      host.facts = {
+        ...host.facts,
+        tenancies: { ...tenancies, stacks: [stack], memoryMiB: claimed },
+      };
     }
     return hosts.map(({ facts }) => roomOf(facts).memoryMiB);
   };

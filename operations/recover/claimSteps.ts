@@ -1,0 +1,122 @@
+/** The steps of a recovery that give the claims their data. steps.ts has their order. */
+import { ProviderError } from "../../base/errors";
+import type { VolumeDirectory } from "../../clients/apps/directories";
+import { KubeRestClient } from "../../clients/kube/objectClient";
+import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
+import { errorText } from "../../contract/errors";
+import { list, plural } from "../../contract/plural";
+import type { Context } from "../../provider/lifecycle/resource";
+import { isVolumeDataGone } from "../../provider/survey/apps";
+import { findStrayDirectories } from "../../provider/survey/directories";
+import type { RestoreLosses } from "../backups/claims/restic";
+import { withClusterApi } from "../stack/releasedVolumes";
+import { withSiteHosts } from "../stack/siteHosts";
+import { CliError, EXIT } from "../terminal/errors";
+import { describeClaimFate, describeOtherData, describeStrayDirectories } from "./claimText";
+import { recoverClaims } from "./cluster/claims";
+import { surveyVolumes } from "./cluster/volumes";
+import { CONTINUE_RECOVERY } from "./runs";
+import type { Recovery } from "./runs";
+
+const POD_START_MS = 600_000;
+
+/** The claims that lack their data, and what the user can do about it. */
+interface MissingData {
+  claims: string[];
+  lines: string[];
+}
+
+/**
+ * Returns the failures that only the user can mend. Throws after any other: the record then stays,
+ * with the backup that was confirmed for each claim.
+ */
+export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingData> {
+  const { terminal, record } = recovery;
+  if (record.claims.length === 0) return { claims: [], lines: [] };
+  const open = new Set(record.claims.map(({ claim }) => claim));
+  const failures: ProviderError[] = [];
+  const reports = {
+    onDone(claim: string, text: string): void {
+      open.delete(claim);
+      terminal.print(`${claim} ${text}.`);
+    },
+    onFailure: (error: ProviderError): void => void failures.push(error),
+    confirmLosses: refuseDamagedBackup,
+  };
+  await withSiteHosts(recovery, (context) =>
+    withClusterApi(context, "claims", (api) => {
+      const work = {
+        api,
+        objects: new KubeRestClient(api, context),
+        call: context,
+        podStartMs: POD_START_MS,
+      };
+      const isDataGone = (volume: PersistentVolume) => isVolumeDataGone(context, volume);
+      return recoverClaims({ ...work, ...reports, isDataGone }, record);
+    }),
+  );
+  const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
+  if (failures.every(needsUser)) {
+    return { claims: [...open], lines: failures.map((error) => errorText(error)) };
+  }
+  for (const error of failures) terminal.note(`error: ${errorText(error)}`);
+  const what = `the cluster runs, but ${plural(failures.length, "claim")} did not get the data`;
+  throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
+}
+
+/** The plan has not named such a loss, so only the user can accept it. */
+function refuseDamagedBackup(name: PvcName, { lost, cause }: RestoreLosses): never {
+  throw new ProviderError(
+    "data-loss",
+    `the backup of ${pvcTitle(name)} has lost ${plural(lost, "path")}: ${cause}`,
+    `To list them, and restore the rest: ${ownCommand(`claims restore ${pvcTitle(name)}`)}`,
+  );
+}
+
+/** Adds to the failed claims those that the plan has left to the user, or could not see. */
+export async function findDataStillMissing(
+  recovery: Recovery,
+  failed: MissingData,
+): Promise<MissingData> {
+  if (recovery.model.cluster === undefined) return failed;
+  const { claims, facts } = recovery.plan;
+  const undecided = claims.filter(({ action }) => action === "undecided");
+  const known = [...failed.claims, ...undecided.map(({ claim }) => claim)];
+  return withSiteHosts(recovery, async (context) => {
+    const lost = facts.cluster.state === "not read" ? await listClaimsWithoutData(context) : [];
+    const further = lost.filter((claim) => !known.includes(claim));
+    const alsoLost = `The data of ${list(further)} is lost too. For a plan: ${ownCommand("recover")}`;
+    const lines = [
+      ...failed.lines,
+      ...undecided.flatMap((one) => [
+        `${one.claim} ${describeClaimFate(one, facts)}.`,
+        ...describeOtherData(one),
+      ]),
+      ...(further.length > 0 ? [alsoLost] : []),
+      ...describeStrayDirectories(await findDataWithoutClaim(context, recovery)),
+    ];
+    return { claims: [...known, ...further], lines };
+  });
+}
+
+async function listClaimsWithoutData(context: Context): Promise<string[]> {
+  const all = await listPersistentVolumes(context.pool.cluster().objects(context));
+  const volumes = await surveyVolumes(context, all, { vms: [], isCephLost: false, hasApi: true });
+  return volumes.filter(({ data }) => data === "gone").map(({ claim }) => claim);
+}
+
+/** Leaves out the former directory of Gitea: `up` has filled a new volume for it. */
+async function findDataWithoutClaim(
+  context: Context,
+  { model, plan }: Recovery,
+): Promise<VolumeDirectory[]> {
+  const gitea = model.gitOps?.seeds.find(({ name }) => name === "gitea");
+  const ofGitea = plan.facts.directories.filter(({ pod }) =>
+    pod?.startsWith(`${gitea?.releases[0]?.namespace ?? ""}/`),
+  );
+  return (await findStrayDirectories(context, "whole")).directories.filter(
+    ({ volume, isEmpty }) => !isEmpty && !ofGitea.some((one) => one.volume === volume),
+  );
+}

@@ -1,0 +1,82 @@
+/**
+ * Decides whether a fault of the last daily check is still worth a finding. Pure.
+ *
+ * The check runs once a day, and `status` also looks at the cluster itself. For example, the check
+ * of 04:00 has found no fresh backup of shop/data. At 09:00, that fault is superseded
+ * - if the claim has got a backup at 08:00: the fault is mended;
+ * - if `status` finds the backup overdue too: the fault is reported already, with newer facts.
+ * In each other case the fault stays, also if the claim could not be read.
+ */
+import type { BackupCheckFault } from "../../../clients/k8up/dailyCheck";
+import type { ClaimBackups } from "../../../clients/k8up/health";
+import { isBackupFromFuture } from "../../../clients/k8up/history";
+import { NOT_READ } from "../../stack/stack";
+import { findClusterBackupFaults } from "./clusterBackups";
+import { isFaultFinding } from "./finding";
+import type { ObservedStack } from "./observedStack";
+
+/** Whether this has happened after the check. A time from the future proves nothing. */
+type IsAfterCheck = (time: string | undefined) => boolean;
+
+export function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number): boolean {
+  const { dailyCheck, backups } = stack.apps ?? {};
+  const checked = Date.parse(dailyCheck?.result?.time ?? "");
+  const isAfterCheck: IsAfterCheck = (time) =>
+    time !== undefined && Date.parse(time) > checked && !isBackupFromFuture(time, now);
+  switch (fault.kind) {
+    case "member":
+      return hasNewerMemberState(fault, stack);
+    case "prune":
+      // The controller's own record of its last upload has each failure of the pruning.
+      return dailyCheck?.upload !== undefined;
+    case "cluster":
+      return isClusterBackupReported(stack, now) || isAfterCheck(dailyCheck?.upload?.time);
+    case "claim":
+    case "writer":
+    case "unscheduled":
+    case "replaced":
+    case "unbound":
+      return isClaimFaultSuperseded(fault, backups, isAfterCheck);
+    case "store":
+    case "wiped":
+    case "damaged":
+    case "ping":
+    case "broken":
+      // Only the check can see these.
+      return false;
+  }
+}
+
+function hasNewerMemberState({ member }: BackupCheckFault, { members }: ObservedStack): boolean {
+  // `up` does not read the members, because it has just seen to them.
+  if (members === NOT_READ) return true;
+  return members.some(({ name, hostName = name }) => hostName.toLowerCase() === member);
+}
+
+function isClusterBackupReported(stack: ObservedStack, now: number): boolean {
+  const hasUploadFailed = Boolean(stack.apps?.dailyCheck?.upload?.fault);
+  return hasUploadFailed || findClusterBackupFaults(stack, now).some(isFaultFinding);
+}
+
+function isClaimFaultSuperseded(
+  { kind, claim: name = "" }: BackupCheckFault,
+  backups: ClaimBackups | undefined,
+  isAfterCheck: IsAfterCheck,
+): boolean {
+  const isReportedAsUnbound = backups?.unbound?.includes(name) === true;
+  if (isReportedAsUnbound) return true;
+  const claim = backups?.claims[name];
+  if (claim === undefined) return false;
+  if (kind === "writer") {
+    const isReported = claim.foreign !== undefined;
+    return isReported || isAfterCheck(claim.accepted);
+  }
+  if (claim.state === "excluded") return true;
+  if (kind === "unscheduled") return claim.state !== "unscheduled";
+  if (kind === "replaced" || kind === "unbound") {
+    const isReported = claim.unrestored !== undefined;
+    return isReported || claim.isRestored === true;
+  }
+  const isReported = claim.state === "overdue" || claim.lastFailure !== undefined;
+  return isReported || isAfterCheck(claim.newest);
+}

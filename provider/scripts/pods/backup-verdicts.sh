@@ -1,0 +1,127 @@
+#!/bin/bash
+# shellcheck shell=bash disable=SC2016
+# The verdicts of the daily check, as functions of jq. They read nothing, and print one object for
+# each fault. `status` judges the same in clients/k8up/health.ts and in findings/clusterBackups.ts.
+# tests/scripts/backupVerdicts.test.ts has one table of cases for both.
+
+# The time of a snapshot has fractions of a second, and the zone of its maker. One from a clock
+# that was ahead would pass for fresh until that day.
+TIMES='
+  def seconds: (.[:19] + "Z" | fromdate) - (
+    if endswith("Z") then 0
+    else (if .[-6:-5] == "-" then -60 else 60 end)
+      * ((.[-5:-3] | tonumber) * 60 + (.[-2:] | tonumber)) end);
+  def shown: todate | "\(.[:10]) \(.[11:16]) UTC";
+  def is_future: . > now + 3600;
+  def is_older($hours): now - . > $hours * 3600;'
+
+# judge_cluster_backup SCHEDULE FAILURE: reads the newest snapshot of this cluster, or null. The
+# limits are the pause of each schedule, with time for a late or slow run.
+judge_cluster_backup() {
+  jq --compact-output --arg schedule "$1" --arg failure "$2" "$TIMES"'
+    ({hourly: 3, weekly: 174}[$schedule] // 30) as $hours
+    | if $failure != "" then $failure
+      elif . == null then "the store has none"
+      elif .time | is_older($hours) then "the newest in the store is of \(.time | shown)"
+      else empty end
+    | {kind: "cluster", cause: .}'
+}
+
+# Each backup writes a receipt, which names its volume: clients/k8up/receipts.ts. This turns the
+# snapshots into NAMESPACE/CLAIM -> its receipts, the oldest first.
+RECEIPTS='
+  def receipt_fields: .paths[0][9:] | split("&") | map(split("=") | {(.[0]): .[1]}) | add;
+  def receipts_by_claim:
+    map(.time |= seconds)
+    | INDEX("\(.hostname) \(.paths[0]) \(.time)") as $snapshots
+    | map(select(.paths[0] | startswith("/receipt?")) | {hostname, time} + receipt_fields)
+    | map(.has_data = ($snapshots["\(.hostname) /data/\(.claim) \(.time)"] != null))
+    | group_by([.hostname, .claim])
+    | map(sort_by(.time))
+    | INDEX("\(.[0].hostname)/\(.[0].claim)");'
+
+# Divides the receipts of a claim by their volume, as clients/k8up/history.ts does. Take a disk that
+# dies on Tuesday, and whose old cluster returns on Saturday:
+#
+#   receipts   Sun  Mon  | Wed  Thu  | Sat
+#   volume     the lost  | the new   | the lost
+#   they are   earlier   | own       | foreign
+HISTORY='
+  def needs_backup:
+    .deletionTimestamp == null
+    and (.annotations["k8up.io/backup"] // "t" | ascii_downcase | IN("1", "t", "true"))
+    and (any(.ownerReferences[]?; .kind == "Pod" and .controller) | not);
+  def history($all):
+    .spec.volumeName as $volume
+    | (.metadata.annotations // {}) as $marks
+    | (.metadata.creationTimestamp | fromdate) as $made
+    | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $is_accepted
+    | ($all | map(select((.volume // $volume) != $volume))) as $others
+    | ( $others
+        | map(select(.time > $made and ($is_accepted or (.since | values | seconds) > $made)))
+      ) as $foreign
+    | { $volume, $all, $foreign, $is_accepted,
+        earlier: ($others - $foreign),
+        # With a second writer, a receipt that names no volume can be of either.
+        own: ($all - $others | map(select(.volume or $foreign == []))),
+        declined_until:
+          ([$marks["pulumi-microvm/accepted"] | values | select(endswith("Z")) | seconds] | max) };'
+
+# Each of these reads a history, with the further fields of judge_claims.
+CLAIM_FAULTS='
+  def second_writer:
+    .declined_until as $declined_until
+    | select(.volume)
+    | [.foreign[].time | select(. > $declined_until and (is_future | not))]
+    | max | values
+    | {kind: "writer", cause: "its last backup is of \(shown)"};
+  def without_volume:
+    select(.all != []) | {kind: "unbound", cause: "it has backups, but no volume"};
+  # A Schedule of the user can have another store. The claim of Gitea is filled by up.
+  def outside_our_schedules:
+    select((.has_schedule | not) and .name != "gitea-shared-storage" and .is_due)
+    | {kind: "unscheduled", cause: "its namespace has no schedule"};
+  def without_fresh_backup($hours):
+    (.own | map(select(.time | is_future | not))) as $past
+    | ($past | map(select(.result == "complete" and .has_data)) | last.time) as $newest
+    | if .has_schedule | not then "its namespace has no schedule"
+      elif ($past | last.result // "complete") != "complete" then
+        "its last backup could not read all files"
+      elif $newest != null then
+        select($newest | is_older($hours)) | "the newest in the store is of \($newest | shown)"
+      elif .own != [] or .is_due then "the store has none"
+      else empty end
+    | {kind: "claim", cause: .};
+  def faults($hours):
+    second_writer,
+    if .volume == null then without_volume
+    elif .is_ours | not then outside_our_schedules
+    elif .earlier != [] and (.is_accepted | not) then
+      {kind: "replaced", cause: "it has a new volume, and its backup was not restored"}
+    else without_fresh_backup($hours) end;'
+
+# judge_claims SETTINGS OBJECTS SNAPSHOTS: the files have the ConfigMap backup-store, all Schedules
+# and claims, and restic's list. K8up calls a backup a success also if a claim has failed, so the
+# receipts decide. A claim is due once it, its Schedule and the check are older than the limit.
+judge_claims() {
+  jq --compact-output --slurp "$TIMES $RECEIPTS $HISTORY $CLAIM_FAULTS"'
+    . as [$settings, $objects, $snapshots]
+    | ($settings.data.claimHours | tonumber) as $hours
+    | ($snapshots | receipts_by_claim) as $receipts
+    | ($objects.items | map(select(.kind == "Schedule" and .spec.backup).metadata)) as $schedules
+    | ( ($settings.data.namespaces | fromjson)
+        + ($schedules | map(select(.name == "claim-backups").namespace)) ) as $our_namespaces
+    | ($schedules | INDEX(.namespace)) as $schedules
+    | $objects.items[]
+    | select(.kind == "PersistentVolumeClaim" and (.metadata | needs_backup))
+    | .metadata as {$namespace, $name}
+    | ( [.metadata, $schedules[$namespace], $settings.metadata | .creationTimestamp // empty]
+        | map(fromdate) | max ) as $expected_since
+    | history($receipts["\($namespace)/\($name)"] // [])
+    | . + { $name,
+            is_ours: ($namespace | IN($our_namespaces[])),
+            has_schedule: ($schedules[$namespace] != null),
+            is_due: ($expected_since | is_older($hours)) }
+    | {claim: "\($namespace)/\($name)"} + faults($hours)
+  ' "$@"
+}

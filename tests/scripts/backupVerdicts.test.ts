@@ -1,0 +1,148 @@
+/** `status` judges backups in TypeScript, and the daily check in jq. Both get the same cases. */
+import { execFileSync } from "node:child_process";
+import { observeClaimBackups } from "../../clients/k8up/health";
+import { assembleScript } from "../../clients/ssh/script";
+import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE } from "../../contract/claimBackups";
+import { findClusterBackupFaults } from "../../operations/status/findings/clusterBackups";
+import { NOTHING_OBSERVED } from "../../operations/status/findings/observedStack";
+import { VOLUMES, clusterWith } from "../unit/clients/apps/objects";
+import { schedule } from "../unit/clients/k8up/objects";
+
+const START = Date.now();
+const ago = (hours: number): string =>
+  new Date(START - hours * 3_600_000).toISOString().replace(/\.\d+/, "");
+
+/** Returns the kinds of the faults. The command finds the inputs in $1, $2 and so on. */
+function judge(command: string, ...inputs: unknown[]): string[] {
+  const script = assembleScript("backup-verdicts") + command;
+  const texts = inputs.map((one) => JSON.stringify(one));
+  const output = execFileSync("bash", ["-c", script, "bash", ...texts], { encoding: "utf8" });
+  return [...output.matchAll(/"kind":"(\w+)"/g)].map(([, kind = ""]) => kind);
+}
+
+test.each([
+  ["hourly", 2.9, false],
+  ["hourly", 3.1, true],
+  ["daily", 29.9, false],
+  ["daily", 30.1, true],
+  ["weekly", 173.9, false],
+  ["weekly", 174.1, true],
+] as const)("a cluster with %s backups, after %d hours: overdue is %s", (when, hours, isLate) => {
+  const name = `${ago(hours).replace(/[-:]/g, "")}.tar.gz.age`;
+  const stack = {
+    ...NOTHING_OBSERVED,
+    clusterBackups: { backups: [{ name, bytes: 1 }], unread: {} },
+    backupDuty: { schedule: when, since: 0, members: {} },
+  };
+  expect(findClusterBackupFaults(stack, START)).toHaveLength(isLate ? 1 : 0);
+  const newest = { time: Date.parse(ago(hours)) / 1000 };
+  expect(judge(`judge_cluster_backup ${when} "" <<<"$1"`, newest)).toEqual(
+    isLate ? ["cluster"] : [],
+  );
+});
+
+/** Times are hours before now. By default, a backup is complete, and of the present volume. */
+interface Backup {
+  age: number;
+  volume?: string;
+  since?: number;
+  result?: string;
+}
+interface Claim {
+  age?: number;
+  backups: Backup[];
+  annotations?: object;
+  isUnbound?: true;
+  hasSchedule?: false;
+}
+
+const OLD = { volume: "pvc-old", since: 900 };
+const accepted = (hours: number) => ({
+  [CLAIM_ACCEPTED]: ago(hours),
+  [CLAIM_DATA_SINCE]: ago(hours),
+});
+
+const CLAIMS: [string, Claim, string[]][] = [
+  ["a fresh backup", { backups: [{ age: 29 }] }, []],
+  ["an old backup", { backups: [{ age: 31 }] }, ["claim"]],
+  ["no backup", { backups: [] }, ["claim"]],
+  ["no backup, but it is new", { age: 2, backups: [] }, []],
+  ["a backup from the future", { backups: [{ age: 40 }, { age: -2 }] }, ["claim"]],
+  ["unreadable files", { backups: [{ age: 25 }, { age: 1, result: "incomplete" }] }, ["claim"]],
+  ["a success after a failure", { backups: [{ age: 25, result: "failed" }, { age: 1 }] }, []],
+  ["an exclusion", { backups: [], annotations: { "k8up.io/backup": "false" } }, []],
+  ["no schedule", { backups: [], hasSchedule: false }, ["unscheduled"]],
+  ["backups, but no volume", { backups: [{ age: 1 }], isUnbound: true }, ["unbound"]],
+  ["a new volume", { age: 5, backups: [{ age: 6, ...OLD }, { age: 1 }] }, ["replaced"]],
+  [
+    "an accepted volume",
+    { age: 5, backups: [{ age: 6, ...OLD }, { age: 1 }], annotations: accepted(4) },
+    [],
+  ],
+  [
+    "a second writer",
+    { age: 5, backups: [{ age: 2 }, { age: 1, ...OLD }], annotations: accepted(4) },
+    ["writer"],
+  ],
+  [
+    "a declined second writer",
+    {
+      age: 5,
+      backups: [{ age: 3, ...OLD }, { age: 1 }],
+      annotations: { ...accepted(4), [CLAIM_ACCEPTED]: ago(2) },
+    },
+    [],
+  ],
+];
+
+test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
+  const { age = 1000, annotations = {} } = given;
+  const metadata = { name: "data", namespace: "shop", creationTimestamp: ago(age), annotations };
+  const claim = { metadata, spec: given.isUnbound ? {} : { volumeName: "pvc-now" } };
+  const namespace = given.hasSchedule === false ? "blog" : "shop";
+  const ofSchedule = { name: "claim-backups", namespace, creationTimestamp: ago(1000) };
+  const schedules = [{ ...schedule(namespace), metadata: ofSchedule }];
+  const snapshots = given.backups.flatMap((backup) => {
+    const { volume = "pvc-now", since = age, result = "complete" } = backup;
+    const receipt = `/receipt?claim=data&volume=${volume}&since=${ago(since)}&result=${result}`;
+    const paths = result === "failed" ? [receipt] : ["/data/data", receipt];
+    return paths.map((path) => ({
+      id: path + String(backup.age),
+      time: ago(backup.age),
+      paths: [path],
+    }));
+  });
+
+  const settings = {
+    metadata: { creationTimestamp: ago(1000) },
+    data: { claimHours: "30", namespaces: "[]" },
+  };
+  const items = [
+    { kind: "PersistentVolumeClaim", ...claim },
+    { kind: "Schedule", ...schedules[0] },
+  ];
+  const stored = snapshots.map((one) => ({ ...one, hostname: "shop" }));
+  expect(judge('judge_claims <<<"$*"', settings, { items }, stored)).toEqual(kinds);
+
+  const { objects } = clusterWith({
+    "/apis/k8up.io/v1/schedules": schedules,
+    "/apis/k8up.io/v1/snapshots": snapshots.map(({ time, ...rest }) => ({
+      metadata: { namespace: "shop" },
+      spec: { ...rest, date: time, repository: "s3:https://s3/b" },
+    })),
+    "/apis/k8up.io/v1/backups": [],
+    "/apis/k8up.io/v1/prunes": [],
+    "/api/v1/persistentvolumeclaims": [claim],
+    [VOLUMES]: [{ metadata: { ...metadata, name: "pvc-now" }, spec: {} }],
+  });
+  const seen = await observeClaimBackups(objects);
+  const own = seen?.claims["shop/data"];
+  const ofStatus = {
+    writer: own?.foreign,
+    unbound: seen?.unbound,
+    unscheduled: own?.state === "unscheduled",
+    replaced: own?.unrestored,
+    claim: own?.state === "overdue" || own?.lastFailure,
+  };
+  expect(Object.entries(ofStatus).flatMap(([kind, is]) => (is ? kind : []))).toEqual(kinds);
+});
