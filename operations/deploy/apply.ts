@@ -180,24 +180,22 @@ function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
   const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
   const { added, changed, removed, unnamed } = diffReviewedPlan(reviewed.entries, now, urns);
-  const isListed = Object.keys(reviewed.entries).length > 0;
   const list = (what: string, names: string[]): string[] =>
     names.map((urn) => `  ${what}: ${urnLabel(urn)}`);
   const gone =
     `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
     "neither in the site nor in the state";
+  const details = [
+    ...list("not reviewed", added),
+    ...list("changed since", changed),
+    ...list("no longer planned", removed),
+    ...(unnamed === 0 ? [] : [gone]),
+  ];
   return [
     `The plan differs from the one of ${reviewed.place}: nothing was changed.`,
     `  reviewed ${reviewed.hash}`,
     `  now      ${now.hash}`,
-    ...(isListed
-      ? [
-          ...list("not reviewed", added),
-          ...list("changed since", changed),
-          ...list("no longer planned", removed),
-          ...(unnamed === 0 ? [] : [gone]),
-        ]
-      : []),
+    ...(Object.keys(reviewed.entries).length > 0 ? details : []),
     reviewed.remedy,
   ].join("\n");
 }

@@ -2,11 +2,8 @@
 import { ownCommand } from "../../contract/commands";
 import { writeDriftIssue } from "../forge/driftIssue";
 import { openForge } from "../forge/environment";
-import { formatCommentMarker } from "../forge/marker";
 import { hideSecretsInFindings } from "../plan/build";
 import { listFaultsWithDrift } from "../plan/driftFindings";
-import { planComment } from "../plan/report/comment";
-import { MAX_COMMENT_BYTES } from "../plan/report/cut";
 import { withoutRepeatedFindings } from "../plan/report/findings";
 import { formatPlanSummary } from "../plan/report/text";
 import { optionsForCommand } from "../pulumi/options";
@@ -24,7 +21,7 @@ import { printJson } from "../terminal/json";
 import type { JsonFlag } from "../terminal/json";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { makePreviewReport } from "./preview";
+import { exitCodeOfFailedPreview, makePreviewReport, markedPlanComment } from "./preview";
 import type { Reported } from "./preview";
 
 export interface DriftFlags extends StackFlags, JsonFlag {
@@ -55,7 +52,7 @@ export async function driftCommand(
   if (flags.issue && (faults.length > 0 || isWhole)) {
     await keepIssue(terminal, flags, { ...reported, model }, faults);
   }
-  if (!isWhole) return problems.length > 0 ? EXIT.blocked : EXIT.failed;
+  if (!isWhole) return exitCodeOfFailedPreview(model);
   return faults.length > 0 ? EXIT.findings : EXIT.done;
 }
 
@@ -84,16 +81,9 @@ async function keepIssue(
 ): Promise<void> {
   const { stack, key } = reported;
   if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
-  const body = faults.length > 0 ? issueBody(reported, faults) : undefined;
+  const body =
+    faults.length > 0 ? markedPlanComment(reported, { kind: "drift", faults }) : undefined;
   const issue = { title: `Drift of ${stack}`, body };
   const done = await writeDriftIssue(openForge(process.env, account, terminal), stack, issue, key);
   terminal.note(`issue about drift: ${done}`);
-}
-
-function issueBody({ model, run, stack, key }: Reported, faults: readonly StackFinding[]): string {
-  const kind = "drift";
-  const facts = { kind, stack, commit: run.commit, hash: "", entries: {} } as const;
-  const first = `${formatCommentMarker(facts, key)}\n`;
-  const longest = MAX_COMMENT_BYTES - first.length;
-  return `${first}${planComment(model, run, { kind, longest, faults })}`;
 }

@@ -10,11 +10,12 @@ import { openForge, readCiWorkflowRun } from "../forge/environment";
 import { formatCommentMarker } from "../forge/marker";
 import { buildPreview } from "../plan/build";
 import type { PreviewResult } from "../plan/build";
+import type { PreviewModel } from "../plan/model";
 import { offlineHostsAdvice, hostsToSkipBySite, skippedHostWarnings } from "../plan/offHosts";
 import { derivePlanSigningKey } from "../plan/planKey";
 import { PreviewProgress } from "../plan/progress/planning";
 import { planComment, renderFullPlanReport } from "../plan/report/comment";
-import type { RunInfo } from "../plan/report/comment";
+import type { PlanCommentOptions, RunInfo } from "../plan/report/comment";
 import { MAX_COMMENT_BYTES } from "../plan/report/cut";
 import { formatPlanSummary } from "../plan/report/text";
 import { stateAccessRemedy } from "../pulumi/access";
@@ -115,8 +116,9 @@ async function previewWithout(
     problem.remedy ||= stateAccessRemedy(problem.text) ?? "";
   }
   const { commit, jobUrl } = readCiWorkflowRun(process.env);
+  const fullName = preview.model.stack || fullStackName(directory, stack);
   const run: RunInfo = {
-    stack: "",
+    stack: fullName,
     commit,
     jobUrl,
     command,
@@ -124,13 +126,11 @@ async function previewWithout(
     hash: preview.hash?.hash ?? "",
     ignoresSecrets: key === undefined,
   };
-  const known = preview.model.stack;
-  const full = known === "" ? fullStackName(directory, stack) : known;
   return {
     ...preview,
-    run: { ...run, stack: full },
+    run,
     key,
-    stack: full,
+    stack: fullName,
     savedPlan: recording.plan,
     events: recording.events,
     notices: recording.notices,
@@ -155,27 +155,30 @@ export async function previewCommand(
   if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
   if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);
-  if (hash !== undefined) return EXIT.done;
-  return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
+  return hash === undefined ? exitCodeOfFailedPreview(model) : EXIT.done;
 }
+
+export const exitCodeOfFailedPreview = ({ problems }: PreviewModel): ExitCode =>
+  problems.length > 0 ? EXIT.blocked : EXIT.failed;
 
 function jsonOf({ model, hash, run }: Reported): string {
   const { commit, jobUrl } = run;
-  const json = JSON.stringify(
-    { version: 1, hash: hash?.hash ?? null, commit, jobUrl, ...model },
-    null,
-    2,
-  );
-  return withoutCommandMarks(json);
+  const report = { version: 1, hash: hash?.hash ?? null, commit, jobUrl, ...model };
+  return withoutCommandMarks(JSON.stringify(report, null, 2));
 }
 
-/** The comment with its hidden marker. Each stack has at most one comment on a pull request. */
-function commentBody({ model, run, hash, stack, key }: Reported): string {
-  const entries = hash?.entries ?? {};
-  const facts = { kind: "preview" as const, stack, commit: run.commit, hash: run.hash, entries };
-  const first = `${formatCommentMarker(facts, key)}\n`;
-  return `${first}${planComment(model, run, { longest: MAX_COMMENT_BYTES - first.length })}`;
+/** The text of a comment or an issue, with its hidden marker. Only a preview's names the plan. */
+export function markedPlanComment(
+  { model, run, hash, stack, key }: Reported,
+  { kind = "preview", faults = [] }: Omit<PlanCommentOptions, "longest"> = {},
+): string {
+  const plan = kind === "preview" ? { hash: run.hash, entries: hash?.entries ?? {} } : NO_PLAN;
+  const first = `${formatCommentMarker({ kind, stack, commit: run.commit, ...plan }, key)}\n`;
+  const longest = MAX_COMMENT_BYTES - first.length;
+  return `${first}${planComment(model, run, { kind, longest, faults })}`;
 }
+
+const NO_PLAN = { hash: "", entries: {} };
 
 /** GitHub discards the whole summary of a step if it is larger. */
 const MAX_SUMMARY_BYTES = 1024 * 1024;
@@ -196,7 +199,7 @@ const OWN_OUTPUT = /^(<!-- pulumi-microvm|## (`.+`|Preview): |\{\n {2}"version":
 function writeFiles(terminal: Terminal, directory: string, reported: Reported): void {
   mkdirSync(directory, { recursive: true });
   const files = {
-    "comment.md": commentBody(reported),
+    "comment.md": markedPlanComment(reported),
     "report.md": renderFullPlanReport(reported.model, reported.run),
     "preview.json": `${jsonOf(reported)}\n`,
   };
@@ -221,7 +224,7 @@ async function publish(
   const { stack, key } = reported;
   if (stack === "") throw new CliError("the project is not known: pass -C", EXIT.usage);
   try {
-    const done = await upsertStackComment(forge, number, stack, commentBody(reported), key);
+    const done = await upsertStackComment(forge, number, stack, markedPlanComment(reported), key);
     terminal.note(`comment on pull request ${number} ${done}`);
   } catch (error) {
     if (error instanceof CliError) throw error;

@@ -25,18 +25,20 @@ import type { Reported } from "./preview";
 import { doubtAboutRepository, findRepositoryLack } from "./repository";
 import { describeApps } from "./web";
 
-type RunLogs = Pick<Reported, "events" | "notices">;
+/** An `up` that has succeeded. */
+interface FinishedUp {
+  flags: StackFlags;
+  plan: Reported;
+  run: Pick<Reported, "events" | "notices">;
+  /** The state after the run, if it is known. */
+  state: StackState | undefined;
+}
 
 /** The end of a run that has succeeded. The stack is "deployed" only if nothing was found. */
-export async function printUpResult(
-  terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
-): Promise<void> {
+export async function printUpResult(terminal: Terminal, up: FinishedUp): Promise<void> {
+  const { flags, plan, run } = up;
   const { model, leftOut, stack } = plan;
-  const { findings, access } = await inspectResult(terminal, flags, plan, run, state);
+  const { findings, access } = await inspectResult(terminal, up);
   // Without changes, the warnings of the plan stand right above.
   const shown = model.changes.length === 0 ? model.warnings : [];
   const details = [
@@ -65,15 +67,13 @@ export async function printUpResult(
 /** Finds the faults of the stack, and waits for the apps of this run. */
 async function inspectResult(
   terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
+  up: FinishedUp,
 ): Promise<{ findings: StackFinding[]; access: string[] }> {
+  const { flags, plan, run, state } = up;
   const { model } = plan;
   const doubt = doubtAboutRepository(run.events);
   const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
-  const seen = await observeResult(terminal, flags, plan, run, state);
+  const seen = await observeResult(terminal, up);
   const besidesFlux = seen.faults.filter((one) => !isResource(one, "FluxHandOver", "FluxWatch"));
   const hasFluxFailed = besidesFlux.length < seen.faults.length;
   // Flux has failed while Gitea was down. So its faults are stale, and all apps are read again.
@@ -96,10 +96,7 @@ async function inspectResult(
 /** If nothing has changed, the observations of the preview still hold, and cost no login. */
 async function observeResult(
   terminal: Terminal,
-  flags: StackFlags,
-  plan: Reported,
-  run: RunLogs,
-  state: StackState | undefined,
+  { flags, plan, run, state }: FinishedUp,
 ): Promise<RunObservations> {
   if (plan.model.changes.length === 0 || state === undefined) {
     return parseObservationNotices(plan.notices);

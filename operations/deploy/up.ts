@@ -33,7 +33,7 @@ import { askYesNo } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { withObjectAdoption } from "./adoption";
-import { makePreviewReport } from "./preview";
+import { exitCodeOfFailedPreview, makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 import { printUpResult } from "./result";
 
@@ -74,7 +74,7 @@ async function planAndApply(
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
-    await printUpResult(terminal, flags, plan, plan, parseStackExport(exported));
+    await printUpResult(terminal, { flags, plan, run: plan, state: parseStackExport(exported) });
     return EXIT.done;
   }
   await requireSameState();
@@ -118,7 +118,7 @@ export function endAfterFailedPreview(terminal: Terminal, { model, offHosts }: R
   terminal.note("Nothing was changed: the preview failed.");
   if (offHosts.length > 0)
     terminal.note(`To go on without ${list(offHosts)} in one run: ${UP_WITHOUT_OFFLINE_HOSTS}`);
-  return model.problems.length > 0 ? EXIT.blocked : EXIT.failed;
+  return exitCodeOfFailedPreview(model);
 }
 
 /** Whether there is nothing to review. An `up` still records new stack outputs and aliases. */
@@ -154,7 +154,7 @@ export async function applyPlan(
   if (recording.exitCode === 0) {
     // A step that needs the state tries again, and reports the error.
     const state = await readRecordedState(terminal, flags).catch(() => undefined);
-    await printUpResult(terminal, flags, plan, recording, state);
+    await printUpResult(terminal, { flags, plan, run: recording, state });
     return EXIT.done;
   }
   if (recording.isCancelled === true || !recording.hasShownProblems) {

@@ -5,12 +5,12 @@ import { readMarker } from "./marker";
 import type { CommentMarker } from "./marker";
 import { isForgeRefusal } from "./request";
 
-const commentSchema = z.object({
-  id: z.number(),
+/** What comments and issues have in common. */
+export const forgePostSchema = z.object({
   body: z.string().nullish(),
   user: z.object({ login: z.string() }).nullish(),
 });
-type Comment = z.infer<typeof commentSchema>;
+const commentSchema = forgePostSchema.extend({ id: z.number() });
 
 export interface PullRequestComment {
   id: number;
@@ -27,7 +27,7 @@ export async function findStackComment(
 ): Promise<PullRequestComment | undefined> {
   const account = await forge.account();
   const path = forge.inRepository(`/issues/${pullRequest}/comments`);
-  const comments = await forge.list<Comment>(path, commentSchema);
+  const comments = await forge.list(path, commentSchema);
   return comments
     .filter(({ user }) => user?.login === account)
     .flatMap(({ id, body }): PullRequestComment[] => {

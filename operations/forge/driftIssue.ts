@@ -1,13 +1,10 @@
 /** One issue for the drift of a stack: opened when there is drift, closed when it is gone. */
 import { z } from "zod";
 import type { Forge } from "./api";
+import { forgePostSchema } from "./comments";
 import { readMarker } from "./marker";
 
-const issueSchema = z.object({
-  number: z.number(),
-  body: z.string().nullish(),
-  user: z.object({ login: z.string() }).nullish(),
-});
+const issueSchema = forgePostSchema.extend({ number: z.number() });
 
 interface DriftIssue {
   title: string;

@@ -146,14 +146,13 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     else if (found.kind === "refusal") refusals.push(found.what);
     else failures.set(JSON.stringify([found.urn, found.cause, found.what]), found);
   }
+  const outageNotices = [...services.values()].sort(compareUrn);
   return {
     plans,
     failures: [...failures.values()].sort(compareUrn),
     cluster,
-    services: mergeOutages([...services.values()].sort(compareUrn).flatMap((one) => one.services)),
-    stoppedApps: mergeOutages(
-      [...services.values()].sort(compareUrn).flatMap((one) => one.apps ?? []),
-    ),
+    services: mergeOutages(outageNotices.flatMap((one) => one.services)),
+    stoppedApps: mergeOutages(outageNotices.flatMap((one) => one.apps ?? [])),
     flux: [...flux.values()].sort(compareUrn),
     findings,
     takenOverVms: [...takenOver].sort(),

@@ -1,6 +1,7 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
 import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
+import { getOrCreate } from "../../contract/collections";
 import { ownCommand, withoutCommandMarks } from "../../contract/commands";
 import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
@@ -35,9 +36,7 @@ export function problemsOf(log: PulumiLog, notices: RunNotices, tail: string): P
   const problems = new Map<string, { problem: PlanProblem; urns: Set<string> }>();
   for (const error of errors) {
     const { key, problem } = problemOf(error, notices.failures);
-    const known = problems.get(key) ?? { problem, urns: new Set() };
-    problems.set(key, known);
-    known.urns.add(error.urn);
+    getOrCreate(problems, key, () => ({ problem, urns: new Set<string>() })).urns.add(error.urn);
   }
   if (problems.size === 0 && !log.isComplete && tail !== "") {
     return [{ resource: "", text: tail, remedy: "", others: 0 }];
@@ -162,8 +161,12 @@ const isNotRead = ({ after }: PulumiLog["refreshes"][number]): boolean =>
 export function listUnreadableHosts(log: PulumiLog, notices: RunNotices): UnreadHost[] {
   const hosts = new Map<string, UnreadHost>();
   const add = (host: string, urn: string, text: string, remedy: string): void => {
-    const known = hosts.get(host) ?? { host, text, remedy, resources: [] };
-    hosts.set(host, known);
+    const known = getOrCreate(hosts, host, (): UnreadHost => ({
+      host,
+      text,
+      remedy,
+      resources: [],
+    }));
     const resource = urnLabel(urn);
     if (!known.resources.includes(resource)) known.resources.push(resource);
   };

@@ -16,6 +16,7 @@ import {
   mayAwaitRestore,
 } from "./findings/claimRows";
 import type { ClaimRow } from "./findings/claimRows";
+import { roundedAge } from "./volumesText";
 
 const MAX_NAMES = 12;
 
@@ -71,10 +72,8 @@ export function describeDailyCheck({ job, result }: DailyCheck = {}, now = Date.
 }
 
 function formatAge(time: string, now: number): string {
-  const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
-  if (minutes < 120) return `${minutes}m ago`;
-  const hours = Math.floor(minutes / 60);
-  return hours < 48 ? `${hours}h ago` : `${Math.floor(hours / 24)}d ago`;
+  const [count, unit] = roundedAge(time, now);
+  return `${count}${unit.charAt(0)} ago`;
 }
 
 const listNamespaces = (rows: readonly ClaimRow[]): string[] => [

@@ -136,20 +136,13 @@ const joinRemarks = (...remarks: (string | false)[]): string => remarks.filter(B
 
 const HOST_COLUMNS = ["NAME", "MEMORY LEFT", "DISK LEFT", "STATE", ""];
 
-const hostRow = ({
-  name,
-  state,
-  isEmptied,
-  rebootRequired,
-  failedChecks,
-  room,
-}: HypervisorStatus): string[] => [
-  name,
+const hostRow = ({ room, failedChecks, ...host }: HypervisorStatus): string[] => [
+  host.name,
   sizeCell(room?.memoryMiB, formatRoundedSize),
   sizeCell(room?.diskMiB, formatRoundedSize),
-  isEmptied ? "no data" : state,
+  host.isEmptied ? "no data" : host.state,
   joinRemarks(
-    rebootRequired && "reboot required",
+    host.rebootRequired && "reboot required",
     failedChecks.length > 0 && `failed checks: ${failedChecks.join(", ")}`,
   ),
 ];
@@ -181,14 +174,8 @@ const vmRow = ({ running, condition, ...vm }: VmStatus): string[] => [
 
 const MEMBER_COLUMNS = ["NAME", "K0S", "ROLE", "STATE", ""];
 
-function memberRow({
-  name,
-  k0sVersion,
-  role,
-  state,
-  condition,
-  drifted,
-}: ClusterMemberStatus): string[] {
+function memberRow(member: ClusterMemberStatus): string[] {
+  const { name, k0sVersion, role, state, condition, drifted } = member;
   const besidesState = drifted.filter((path) => path !== "status");
   const remark = conditionRemark("K0sNode", condition, besidesState);
   return [name, k0sVersion || "-", role, isOnSkippedHost(condition) ? "unknown" : state, remark];

@@ -9,7 +9,8 @@ export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "
 
 export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
   const { name, claim, size, created, since } = volume;
-  return [name, claim, size, ageOf(created, now), `${ageOf(since, now)} ago`, noteOf(volume)];
+  const age = (time: string): string => plural(...roundedAge(time, now));
+  return [name, claim, size, age(created), `${age(since)} ago`, noteOf(volume)];
 }
 
 function noteOf({ state, replacedBy }: ReleasedVolume): string {
@@ -18,12 +19,12 @@ function noteOf({ state, replacedBy }: ReleasedVolume): string {
   return replacedBy === undefined ? "" : `replaced by ${replacedBy}`;
 }
 
-/** `3 days`. */
-function ageOf(time: string, now: number): string {
+/** The time since `time`, rounded down, in the unit that suits it. */
+export function roundedAge(time: string, now: number): [count: number, unit: string] {
   const minutes = Math.max(0, Math.floor((now - Date.parse(time)) / 60_000));
-  if (minutes < 120) return plural(minutes, "minute");
+  if (minutes < 120) return [minutes, "minute"];
   const hours = Math.floor(minutes / 60);
-  return hours < 48 ? plural(hours, "hour") : plural(Math.floor(hours / 24), "day");
+  return hours < 48 ? [hours, "hour"] : [Math.floor(hours / 24), "day"];
 }
 
 export const unretainedText = (claims: readonly string[]): string =>

@@ -1,34 +1,7 @@
 /** The plan of the k0s cluster in a comment. Without a cluster that changes, nothing. Pure. */
-import type { ClusterAction, ClusterPlan, ClusterStep } from "../../../contract/notices";
+import type { ClusterPlan, ClusterStep } from "../../../contract/notices";
 import { code, safeLine } from "../../terminal/escape";
 import type { CommentSection } from "./sections";
-
-/** The most important facts about the cluster, without Markdown. */
-export interface ClusterPlanOverview {
-  /** What -> a sentence about it. */
-  facts: [string, string][];
-  /** What -> names. */
-  lists: [string, string[]][];
-}
-
-export function summarizeClusterPlan(cluster: ClusterPlan | undefined): ClusterPlanOverview {
-  if (cluster === undefined) return { facts: [], lists: [] };
-  const { interruption, unread } = cluster;
-  const blocked = blockedSteps(cluster).map(
-    ({ names, blockers }) => `${names.join(", ")}: ${blockers.join("; ")}`,
-  );
-  return {
-    facts: [
-      ["A step of the cluster is blocked", blocked.join("; ")],
-      ["The cluster was not read", unread],
-      ["The cluster's API can be unavailable", interruption],
-    ],
-    lists: [
-      ["Members that leave the cluster", namesOf(cluster, "leave")],
-      ["Dead members that are removed", namesOf(cluster, "remove")],
-    ],
-  };
-}
 
 export function clusterHeadlineParts(cluster: ClusterPlan | undefined): string[] {
   if (cluster === undefined) return [];
@@ -75,10 +48,6 @@ function item({ text, blockers }: ClusterStep, index: number): string {
 
 export function blockedSteps({ steps }: ClusterPlan): ClusterStep[] {
   return steps.filter(({ blockers }) => blockers.length > 0);
-}
-
-function namesOf({ steps }: ClusterPlan, action: ClusterAction): string[] {
-  return steps.filter((step) => step.action === action).flatMap(({ names }) => names);
 }
 
 const given = (text: string): string[] => (text === "" ? [] : [text]);

@@ -3,6 +3,7 @@
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
 import { formatFluxCounts, isFluxDeletion } from "../../../contract/fluxPlanText";
+import type { ClusterAction } from "../../../contract/notices";
 import { serviceOutageLines } from "../../../contract/outages";
 import { capList, list, plural } from "../../../contract/plural";
 import { summarizeError } from "../../pulumi/summary";
@@ -15,17 +16,22 @@ import type {
   PlanProblem,
   UnreadHost,
 } from "../model";
-import { summarizeClusterPlan } from "./cluster";
+import { blockedSteps } from "./cluster";
 import { allFluxChanges, fluxDataLossItems } from "./flux";
 
 /** Names in one line. The sections below have all. `Data lost` is never shortened. */
 const MAX_NAMES = 12;
 const MAX_OUTAGE_TEXT = 1000;
 
+const lostVolumes = ({ volumes }: PreviewModel): string[] =>
+  volumes.filter(({ losesData }) => losesData).map(({ volume }) => volume);
+
 /** `2 volumes and 1 Kubernetes object`. Empty if no data is lost. */
-export function lostData({ volumes, flux }: PreviewModel): string[] {
-  const lost = volumes.filter(({ losesData }) => losesData);
-  const all = [...counted(lost, "volume"), ...counted(flux?.losses ?? [], "Kubernetes object")];
+export function lostData(model: PreviewModel): string[] {
+  const all = [
+    ...counted(lostVolumes(model), "volume"),
+    ...counted(model.flux?.losses ?? [], "Kubernetes object"),
+  ];
   return all.length === 0 ? [] : [list(all)];
 }
 
@@ -49,24 +55,28 @@ export function machinesWithEffect(
 
 /** Counts, then a list in the order of importance. */
 export function renderPlanOverview(model: PreviewModel): string {
-  const cluster = summarizeClusterPlan(model.cluster);
+  const { cluster } = model;
+  const blocked = (cluster ? blockedSteps(cluster) : []).map(
+    ({ names, blockers }) => `${names.join(", ")}: ${blockers.join("; ")}`,
+  );
+  const membersThat = (action: ClusterAction): string[] =>
+    cluster?.steps.flatMap((step) => (step.action === action ? step.names : [])) ?? [];
   const byFlux = allFluxChanges(model.flux);
   const found = [
     lines("Blocked", model.problems.map(problemLine)),
-    line(
-      "Data lost",
-      model.volumes.filter(({ losesData }) => losesData).map(({ volume }) => volume),
-      Number.POSITIVE_INFINITY,
-    ),
+    line("Data lost", lostVolumes(model), Number.POSITIVE_INFINITY),
     fluxDataLossItems(model.flux),
-    ...cluster.facts.map(([what, text]) => fact(what, text)),
+    fact("A step of the cluster is blocked", blocked.join("; ")),
+    fact("The cluster was not read", cluster?.unread ?? ""),
+    fact("The cluster's API can be unavailable", cluster?.interruption ?? ""),
     ...serviceOutageLines(model.unreachableServices ?? []).map(
       (text) => `- **Services that can be unreachable**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
     ...serviceOutageLines(model.stoppedApps ?? []).map(
       (text) => `- **Apps that stop**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
-    ...cluster.lists.map(([what, names]) => line(what, names)),
+    line("Members that leave the cluster", membersThat("leave")),
+    line("Dead members that are removed", membersThat("remove")),
     lines("Deleted", deletedResources(model).map(formatDeletion)),
     line(
       "Deleted by Flux",

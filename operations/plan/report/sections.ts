@@ -155,19 +155,14 @@ export function driftTable(drift: readonly Drift[], title: string): CommentSecti
 }
 
 /** The key and the values as the site file has them. */
-export function driftAsSiteKeys({ resource, path, siteKey = path, recorded, observed }: Drift): {
-  key: string;
-  recorded: string;
-  observed: string;
-} {
-  const value = valueOf(resource, path);
-  return { key: siteKey, recorded: value(recorded), observed: value(observed) };
-}
+export const driftAsSiteKeys = ({ resource, path, siteKey = path, recorded, observed }: Drift) => ({
+  key: siteKey,
+  recorded: withUnit(resource, path, recorded),
+  observed: withUnit(resource, path, observed),
+});
 
-const valueOf =
-  (resource: string, path: string) =>
-  (text: string): string =>
-    appendPropertyUnit(resource.split(" ")[0] ?? "", path, text);
+const withUnit = (resource: string, path: string, text: string): string =>
+  appendPropertyUnit(resource.split(" ")[0] ?? "", path, text);
 
 /** Names the consequences in the first row of a resource. Only the JSON has their values. */
 function withIt(one: Drift, drift: readonly Drift[]): string {
@@ -198,7 +193,7 @@ export function changeDetailsBlock({ changes, keptVolumes = [], unread }: Previe
 
 function pathLine(resource: string, changed: ChangedPath): string {
   const { path, siteKey = path, before, after, isIntended } = changed;
-  const shown = (text: string): string => code(valueOf(resource, path)(text)) || "none";
+  const shown = (text: string): string => code(withUnit(resource, path, text)) || "none";
   // The value that an output will have is the provider's to say.
   const outcome = isIntended ? ` → ${shown(after)}` : " (drift)";
   return `- ${code(siteKey)}: ${shown(before)}${outcome}\n`;

@@ -21,7 +21,7 @@ import { backupFilePaths } from "../../../site/gitops/backups";
 import type { BackupFilePaths } from "../../../site/gitops/backups";
 import type { GitOpsTreeModel } from "../../../site/gitops/model";
 import { failUsage } from "../../terminal/errors";
-import { readIfExists } from "../init/gitops/prepare";
+import { readIfExists } from "../init/repository";
 import {
   generateCheckObjects,
   generateNamespaceObjects,

@@ -29,7 +29,8 @@ import {
   hostModulePath,
   projectFiles,
   managedHostFiles,
-  templateDir,
+  readIfExists,
+  readTemplateFile,
   vendoredFiles,
   ciWorkflowFiles,
 } from "./repository";
@@ -176,18 +177,12 @@ export function planFromProposal(
   request: Destination,
   operatorKeys: readonly string[],
 ): InitPlan {
-  const { flags, project, root, site } = request;
+  const { flags, project, root, site, shortStack: stack } = request;
   const choices = systemChoicesFrom(flags);
-  const template = readFileSync(join(templateDir(root), "stacks", "prod.yaml"), "utf8");
+  const template = readTemplateFile(root, "stacks/prod.yaml");
   const siteText =
     site === undefined
-      ? renderNewSite(proposal, {
-          ...choices,
-          project,
-          stack: request.shortStack,
-          operatorKeys,
-          template,
-        })
+      ? renderNewSite(proposal, { ...choices, project, stack, operatorKeys, template })
       : extendSiteText(site, proposal, choices);
   return planFromSiteText(siteText, proposal.hosts, request);
 }
@@ -274,13 +269,8 @@ export function notesOf(
   kept: readonly string[],
 ): string[] {
   const { flags, directory, root, site, hasProject } = request;
-  const flake = readFileSync(
-    join(
-      hasProject && existsSync(join(directory, "flake.nix")) ? directory : templateDir(root),
-      "flake.nix",
-    ),
-    "utf8",
-  );
+  const ownFlake = hasProject ? readIfExists(join(directory, "flake.nix")) : undefined;
+  const flake = ownFlake ?? readTemplateFile(root, "flake.nix");
   const release = /nixpkgs\/nixos-(\d\d\.\d\d)/.exec(flake)?.[1];
   const linesOf = (text: string): string[] =>
     text.split(/\r?\n/).filter((line) => /^[^#]/.test(line));

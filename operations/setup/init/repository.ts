@@ -40,6 +40,12 @@ export interface Project {
 
 export const templateDir = (root: string): string => join(root, "templates", "site");
 
+export const readIfExists = (file: string): string | undefined =>
+  existsSync(file) ? readFileSync(file, "utf8") : undefined;
+
+export const readTemplateFile = (root: string, path: string): string =>
+  readFileSync(join(templateDir(root), path), "utf8");
+
 /** Never a Git URL: npm 12 refuses one by default, and each installation would compile it. */
 const PACKAGE_SPEC = `file:${VENDORED_TARBALL}`;
 

@@ -106,7 +106,12 @@ export interface HypervisorStatus {
   room: FreeHostCapacity | undefined;
 }
 
-export interface VmStatus {
+/** What the row of each resource says about its read. */
+interface ResourceRow extends Pick<ResourceStatus, "condition" | "reason" | "remedy"> {
+  drifted: string[];
+}
+
+export interface VmStatus extends ResourceRow {
   name: string;
   hypervisor: string;
   address: string;
@@ -118,20 +123,12 @@ export interface VmStatus {
   stale: boolean;
   /** Present until its move has ended. `hypervisor` is then the host that has its data. */
   isMoving?: true;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
-  reason: string;
-  remedy?: string | undefined;
 }
 
-interface OtherStatus {
+interface OtherStatus extends ResourceRow {
   resource: string;
   /** Empty for a resource of the cluster. */
   hypervisor: string;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
-  reason: string;
-  remedy?: string | undefined;
 }
 
 /** `inputs`: as recorded. `outputs`: as found, and empty if the resource was not read. */
@@ -210,21 +207,13 @@ function hypervisorStatus(
   resources: readonly ResourceStatus[],
 ): HypervisorStatus {
   const own = resources.filter(({ resource }) => resource.inputs.host === host);
-  const state = closed ?? (reason === "" ? "ok" : "unreachable");
+  const state: HypervisorStatus["state"] = closed ?? (reason === "" ? "ok" : "unreachable");
   const { verdicts = {} } = selectObserved(own, "Hypervisor")[0]?.outputs ?? {};
   const rebootRequired = own.some(({ observed }) => observed?.rebootRequired === true);
   const failedChecks = Object.entries(verdicts)
     .filter(([, verdict]) => verdict === "failed")
     .map(([name]) => name);
-  const row: HypervisorStatus = {
-    name: host,
-    state,
-    reason,
-    remedy,
-    rebootRequired,
-    failedChecks,
-    room,
-  };
+  const row = { name: host, state, reason, remedy, rebootRequired, failedChecks, room };
   return loss ? { ...row, isEmptied: true, reason: loss.what, remedy: loss.remedy } : row;
 }
 
@@ -282,7 +271,7 @@ function ownershipIn(resources: readonly ResourceStatus[]): Ownership {
   return Object.fromEntries(found.sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
-export interface ClusterMemberStatus {
+export interface ClusterMemberStatus extends ResourceRow {
   name: string;
   /** Its name in the cluster, if that is another one. */
   hostName?: string;
@@ -291,11 +280,8 @@ export interface ClusterMemberStatus {
   role: string;
   /** ready, not ready, incomplete or cordoned; unknown if nobody could read it. */
   state: string;
-  condition: ResourceStatus["condition"];
-  drifted: string[];
   /** Why it could not be read, or why the API of a controller does not answer. */
   reason: string;
-  remedy?: string | undefined;
 }
 
 /** The cluster's resource knows why a controller does not answer. */

@@ -12,9 +12,9 @@ import { stackSecrets, setStackSecret } from "../../../pulumi/config";
 import { CliError, EXIT, errorText } from "../../../terminal/errors";
 import { withSavedPassphrase } from "../../../terminal/passphrase";
 import type { Terminal } from "../../../terminal/terminal";
-import { templateDir, writeAtomically } from "../repository";
+import { readIfExists, readTemplateFile, writeAtomically } from "../repository";
 import type { InitArgs } from "../request";
-import { TREE, fluxManifestsPath, readIfExists } from "./prepare";
+import { TREE, fluxManifestsPath } from "./prepare";
 import type { GitOpsSetup } from "./prepare";
 import { gitOpsPaths } from "./tree";
 
@@ -53,8 +53,7 @@ async function setSecrets(init: InitArgs, { keyFile, copiesKeyFile }: GitOpsSetu
     await setStackSecret(init, "giteaPassword", randomBytes(24).toString("hex"));
   }
 
-  const rules =
-    readIfExists(join(directory, SOPS)) ?? readFileSync(join(templateDir(root), SOPS), "utf8");
+  const rules = readIfExists(join(directory, SOPS)) ?? readTemplateFile(root, SOPS);
   const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
   if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
     const own = readIfExists(copiesKeyFile) ?? (await newKey(copiesKeyFile));

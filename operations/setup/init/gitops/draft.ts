@@ -1,6 +1,4 @@
 /** Adds the key `gitops`, the raw volumes and the tree to a draft. Nothing is written here. */
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { isMap, isNode, isScalar, parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { isSiteModule } from "../../../../base/project";
@@ -15,7 +13,7 @@ import type { NewHost } from "../hosts";
 import { parseGeneratedSite } from "../plan";
 import type { InitDraft } from "../plan";
 import { ADD_ON_WORKER_MIB } from "../proposal";
-import { templateDir } from "../repository";
+import { readTemplateFile } from "../repository";
 import type { InitArgs } from "../request";
 import { COMMENTS, editSiteText, insertYamlEntries, render } from "../siteText";
 import { OSD_VOLUME, describeCephLayout, hasVolume, hasBlockingTaint } from "./ceph";
@@ -181,7 +179,7 @@ function withKey(text: string, key: object, { root, siteFile }: InitArgs): strin
   if (pair === undefined) return insertYamlEntries(text, [], { gitops: key });
   const start = rangeOf(pair.key)[0] ?? 0;
   const old = text.slice(start, rangeOf(pair.value)[1] ?? start).trimEnd();
-  const template = readFileSync(join(templateDir(root), "stacks", "prod.yaml"), "utf8");
+  const template = readTemplateFile(root, "stacks/prod.yaml");
   if (old.includes("#") || JSON.stringify(keyIn(text)) !== JSON.stringify(keyIn(template))) {
     const line = text.slice(0, start).split("\n").length;
     const place = isSiteModule(siteFile) ? siteFile : `${siteFile}:${line}`;

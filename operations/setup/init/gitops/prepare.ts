@@ -1,5 +1,5 @@
 /** Finds out whether Flux is wanted, and refuses what is missing for it. Writes nothing. */
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { runGit } from "../../../../base/git";
 import { outputOf } from "../../../../base/process";
@@ -10,6 +10,7 @@ import { xdgConfigHome } from "../../../terminal/passphrase";
 import { installRemedy } from "../../../terminal/programs";
 import { askYesNo } from "../../../terminal/question";
 import type { Vm } from "../proposal";
+import { readIfExists } from "../repository";
 import type { InitArgs } from "../request";
 
 export interface GitOpsSetup {
@@ -28,9 +29,6 @@ export const fluxClusterPath = (stack: string): string => `clusters/${stack}`;
 /** The file with Flux's controllers, relative to the tree. */
 export const fluxManifestsPath = (stack: string): string =>
   `${fluxClusterPath(stack)}/flux-system/gotk-components.yaml`;
-
-export const readIfExists = (file: string): string | undefined =>
-  existsSync(file) ? readFileSync(file, "utf8") : undefined;
 
 /** Asks the user whether to set up Flux, but only for a new site with a cluster. */
 export async function askWhetherGitOps(

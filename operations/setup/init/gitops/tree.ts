@@ -1,14 +1,14 @@
 /** The files of the tree that a stack gets from the template. Nothing is written here. */
-import { readFileSync, readdirSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { sha256 } from "../../../../base/hash";
 import { failUsage } from "../../../terminal/errors";
 import type { RepoFiles } from "../pin";
-import { templateDir } from "../repository";
+import { readIfExists, readTemplateFile, templateDir } from "../repository";
 import type { InitArgs } from "../request";
 import { rookYaml } from "./ceph";
 import type { Ceph } from "./ceph";
-import { TREE, fluxClusterPath, readIfExists } from "./prepare";
+import { TREE, fluxClusterPath } from "./prepare";
 import { TEMPLATE_FILE_HASHES } from "./template";
 
 export const BY_HAND = `omit --gitops, and follow "Without init" in ${TREE}/README.md`;
@@ -78,8 +78,7 @@ export function planGitOpsFiles(request: InitArgs, ceph: Ceph): GitOpsTreeFiles 
  * deleted app does not return, and a new stack does not change what the others run.
  */
 function appFiles(request: InitArgs): RepoFiles {
-  const templateText = (path: string): string =>
-    readFileSync(join(templateDir(request.root), path), "utf8");
+  const templateText = (path: string): string => readTemplateFile(request.root, path);
   const list = presentText(request, APPS);
   const hasFile = presentText(request, HELLO_APP_FILE) !== undefined;
   if (!isShared(request) && !hasFile && (list === undefined || isReleased(list))) {
@@ -103,7 +102,7 @@ function addOnFiles(request: InitArgs, ceph: Ceph): RepoFiles {
   const edited: string[] = [];
   for (const [path, source] of gitOpsPaths(request)) {
     if ([HELLO_APP_FILE, APPS].includes(path)) continue;
-    const template = readFileSync(join(templateDir(request.root), source), "utf8");
+    const template = readTemplateFile(request.root, source);
     const content = edits[source]?.(template) ?? template;
     const present = presentText(request, path);
     const isUnedited = present === undefined || present === template || isReleased(present);
