@@ -59,6 +59,7 @@ export function makeProgram(
     return { target: await resolveStack(taken.place), args: taken.args };
   };
   const shared = async (): Promise<StackFlags> => (await sharedWith([])).target;
+  const withStack: CliContext["withStack"] = async (flags) => ({ ...flags, ...(await shared()) });
 
   // In the order of use, which is that of --help.
   const invocation = {
@@ -66,6 +67,7 @@ export function makeProgram(
     plain: terminal,
     place,
     shared,
+    withStack,
     sharedWith,
     end,
   };

@@ -5,7 +5,7 @@ import type { JsonFlag } from "../../operations/terminal/json";
 import type { CliContext } from "./invocation";
 
 export function addBackupCommands(program: Command, context: CliContext): void {
-  const { terminal, shared, end } = context;
+  const { terminal, shared, withStack, end } = context;
   const backups = program
     .command("backup")
     .summary("back up the cluster now, without the data of apps")
@@ -23,7 +23,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
       const { backupListCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await backupListCommand(terminal, { ...flags, ...(await shared()) }));
+      end(await backupListCommand(terminal, await withStack(flags)));
     });
   backups
     .command("fetch")
@@ -32,7 +32,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
       const { backupFetchCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await backupFetchCommand(terminal, name, { ...flags, ...(await shared()) }));
+      end(await backupFetchCommand(terminal, name, await withStack(flags)));
     });
   backups
     .command("verify")
@@ -64,7 +64,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
 }
 
 /** Adds `restore` or `backup restore`. */
-function addRestoreCommand(parent: Command, { terminal, shared, end }: CliContext): void {
+function addRestoreCommand(parent: Command, { terminal, withStack, end }: CliContext): void {
   parent
     .command("restore")
     .description("take the cluster's objects back to a backup; after a loss, see recover")
@@ -75,6 +75,6 @@ function addRestoreCommand(parent: Command, { terminal, shared, end }: CliContex
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
       const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");
-      end(await restoreCommand(terminal, { file, identity }, { yes, force, ...(await shared()) }));
+      end(await restoreCommand(terminal, { file, identity }, await withStack({ yes, force })));
     });
 }

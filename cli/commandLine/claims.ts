@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
+import type { ClaimRestoreFlags } from "../../operations/backups/claims/command";
 import type { JsonFlag } from "../../operations/terminal/json";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
@@ -10,7 +11,7 @@ const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
 
 export function addClaimCommands(program: Command, context: CliContext): void {
-  const { terminal, shared, end } = context;
+  const { terminal, shared, withStack, end } = context;
   const claims = program.command("claims").description("back up and restore the data of apps");
   claims
     .command("add-backups")
@@ -48,7 +49,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
       const { claimsCheckCommand } = await import("../../operations/backups/claims/command.js");
-      end(await claimsCheckCommand(terminal, { ...flags, ...(await shared()) }));
+      end(await claimsCheckCommand(terminal, await withStack(flags)));
     });
   claims
     .command("snapshots")
@@ -58,7 +59,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .option("--json", "print the result as JSON")
     .action(async (name: PvcName, flags: JsonFlag) => {
       const { claimsSnapshotsCommand } = await import("../../operations/backups/claims/command.js");
-      end(await claimsSnapshotsCommand(terminal, name, { ...flags, ...(await shared()) }));
+      end(await claimsSnapshotsCommand(terminal, name, await withStack(flags)));
     });
   claims
     .command("restore")
@@ -67,12 +68,10 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
-    .action(
-      async (names: PvcName[], flags: { snapshot?: string; partial?: boolean; yes?: boolean }) => {
-        const { claimsRestoreCommand } = await import("../../operations/backups/claims/command.js");
-        end(await claimsRestoreCommand(terminal, names, { ...flags, ...(await shared()) }));
-      },
-    );
+    .action(async (names: PvcName[], flags: Partial<ClaimRestoreFlags>) => {
+      const { claimsRestoreCommand } = await import("../../operations/backups/claims/command.js");
+      end(await claimsRestoreCommand(terminal, names, await withStack(flags)));
+    });
   claims
     .command("accept")
     .description("keep the present data of claims that have backups of another volume")
@@ -85,7 +84,8 @@ export function addClaimCommands(program: Command, context: CliContext): void {
 }
 
 /** Adds `reattach` or `claims reattach`. */
-export function addReattachCommand(parent: Command, { terminal, shared, end }: CliContext): void {
+export function addReattachCommand(parent: Command, context: CliContext): void {
+  const { terminal, withStack, end } = context;
   parent
     .command("reattach")
     .description("give a released volume, or a directory on a worker, back to its claim")
@@ -94,7 +94,7 @@ export function addReattachCommand(parent: Command, { terminal, shared, end }: C
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
-      end(await reattachCommand(terminal, name, { yes: false, ...flags, ...(await shared()) }));
+      end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
     });
 }
 

@@ -6,7 +6,7 @@ import { parseNonEmptyText } from "./values";
 
 export function addCopyCommands(
   program: Command,
-  { terminal, place, shared, end }: CliContext,
+  { terminal, place, withStack, end }: CliContext,
 ): void {
   const copy = program
     .command("copy")
@@ -21,21 +21,21 @@ export function addCopyCommands(
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
       const { copyUpCommand } = await import("../../operations/copies/command.js");
-      end(await copyUpCommand(terminal, holder, { ...flags, ...(await shared()) }));
+      end(await copyUpCommand(terminal, holder, await withStack(flags)));
     });
   command("list", "list holders and expiry").action(async (flags: Partial<CopyFlags>) => {
     const { copyListCommand } = await import("../../operations/copies/command.js");
-    end(await copyListCommand(terminal, { ...flags, ...(await shared()) }));
+    end(await copyListCommand(terminal, await withStack(flags)));
   });
   ofHolder("down", "erase the holder's copy, with all its data").action(
     async (holder: string, flags: Partial<CopyFlags>) => {
       const { copyDownCommand } = await import("../../operations/copies/command.js");
-      end(await copyDownCommand(terminal, holder, { ...flags, ...(await shared()) }));
+      end(await copyDownCommand(terminal, holder, await withStack(flags)));
     },
   );
   command("sweep", "erase the expired copies").action(async (flags: Partial<CopyFlags>) => {
     const { copySweepCommand } = await import("../../operations/copies/command.js");
-    end(await copySweepCommand(terminal, { ...flags, ...(await shared()) }));
+    end(await copySweepCommand(terminal, await withStack(flags)));
   });
   copy
     .command("comment")

@@ -4,7 +4,7 @@ import type { CliContext } from "./invocation";
 import { parseWatchInterval, parsePositiveInt } from "./values";
 
 export function addDailyCommands(program: Command, invocation: CliContext): void {
-  const { terminal, plain, shared, sharedWith, end } = invocation;
+  const { terminal, plain, shared, withStack, sharedWith, end } = invocation;
   program
     .command("up")
     .description("show the plan, ask, and deploy the site")
@@ -36,7 +36,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
       const { json = false, ownership = false, watch } = flags;
       const every = watch === undefined ? {} : { watch: watch === true ? 10 : watch };
       const { statusCommand } = await import("../../operations/status/command.js");
-      end(await statusCommand(terminal, { json, ownership, ...every, ...(await shared()) }));
+      end(await statusCommand(terminal, await withStack({ json, ownership, ...every })));
     });
 
   program
@@ -47,7 +47,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
       const { sshLoginCommand } = await import("../../operations/machines/ssh.js");
-      end(await sshLoginCommand(terminal, name, command, { tty, ...(await shared()) }));
+      end(await sshLoginCommand(terminal, name, command, await withStack({ tty })));
     });
 
   program
@@ -56,16 +56,9 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .argument("<name>", "a VM")
     .option("-f, --follow", "print new lines until interrupted")
     .option("-n, --lines <number>", "how many of the last lines", parsePositiveInt, 1000)
-    .action(
-      async (name: string, { follow = false, lines }: { follow?: boolean; lines: number }) => {
-        const { logsCommand } = await import("../../operations/machines/logs.js");
-        end(
-          await logsCommand({ ...terminal, print: (line) => plain.print(line) }, name, {
-            follow,
-            lines,
-            ...(await shared()),
-          }),
-        );
-      },
-    );
+    .action(async (name: string, flags: { follow?: boolean; lines: number }) => {
+      const { logsCommand } = await import("../../operations/machines/logs.js");
+      const verbatim = { ...terminal, print: (line: string) => plain.print(line) };
+      end(await logsCommand(verbatim, name, await withStack({ follow: false, ...flags })));
+    });
 }

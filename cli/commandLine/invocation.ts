@@ -9,8 +9,10 @@ export interface CliContext {
   plain: Terminal;
   /** The options of the program as they are, for a command that works without a stack too. */
   place: () => StackPlace;
-  /** The project and the stack. A command calls this or `sharedWith`, once. */
+  /** The project and the stack. A command calls this, `withStack` or `sharedWith`, once. */
   shared: () => Promise<StackFlags>;
+  /** The same, added to the flags of the command. */
+  withStack: <Flags extends object>(flags: Flags) => Promise<Flags & StackFlags>;
   /** The same with options for Pulumi, which may name them too. Returns the other options. */
   sharedWith: (options: readonly string[]) => Promise<{ target: StackFlags; args: string[] }>;
   /** Takes the exit code of the command. */

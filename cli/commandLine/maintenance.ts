@@ -6,7 +6,7 @@ import type { CliContext } from "./invocation";
 import { collectOption } from "./values";
 
 export function addMaintenanceCommands(program: Command, context: CliContext): void {
-  const { terminal, shared, end } = context;
+  const { terminal, shared, withStack, end } = context;
   program
     .command("restart")
     .description("drain and restart VMs, in the order and with the checks of up")
@@ -14,7 +14,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .option("-y, --yes", "do not ask")
     .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
       const { restartCommand } = await import("../../operations/machines/restart.js");
-      end(await restartCommand(terminal, [...new Set(vms)], { yes, ...(await shared()) }));
+      end(await restartCommand(terminal, [...new Set(vms)], await withStack({ yes })));
     });
 
   addReattachCommand(program, context);
@@ -33,7 +33,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     )
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
       const { purgeCommand } = await import("../../operations/erase/purge.js");
-      end(await purgeCommand(terminal, [name, ...more], { ...flags, ...(await shared()) }));
+      end(await purgeCommand(terminal, [name, ...more], await withStack(flags)));
     });
 
   program
@@ -44,7 +44,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {
       const { destroyCommand } = await import("../../operations/erase/destroy.js");
-      end(await destroyCommand(terminal, { erase: false, ...flags, ...(await shared()) }));
+      end(await destroyCommand(terminal, await withStack({ erase: false, ...flags })));
     });
 
   program

@@ -39,7 +39,8 @@ export function addInitCommand(program: Command, { plain, end }: CliContext): vo
     });
 }
 
-export function addGuestKeyCommand(program: Command, { terminal, shared, end }: CliContext): void {
+export function addGuestKeyCommand(program: Command, context: CliContext): void {
+  const { terminal, withStack, end } = context;
   program
     .command("guest-key")
     .description("keep the SSH host key of a VM as a secret, and print its age recipient")
@@ -48,14 +49,8 @@ export function addGuestKeyCommand(program: Command, { terminal, shared, end }: 
     .option("--from-host", "if the VM has another key than the secret, replace the secret")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
       const { guestKeyCommand } = await import("../../operations/machines/guestKey.js");
-      end(
-        await guestKeyCommand(terminal, vms, {
-          ssh: false,
-          fromHost: false,
-          ...flags,
-          ...(await shared()),
-        }),
-      );
+      const given = await withStack({ ssh: false, fromHost: false, ...flags });
+      end(await guestKeyCommand(terminal, vms, given));
     });
 }
 

@@ -62,14 +62,15 @@ export async function eraseHeldCopy(
   await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
-  refuseProtected(stack, state.deployment.resources ?? []);
+  const resources = state.deployment.resources ?? [];
+  refuseProtected(stack, resources);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
   await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
     const visited = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
-    const targets = (state.deployment.resources ?? []).filter(({ urn }) => isUserResourceUrn(urn));
+    const targets = resources.filter(({ urn }) => isUserResourceUrn(urn));
     const args = ["--refresh=false", "--target-dependents"];
     args.push(...targets.map(({ urn }) => `--target=${urn}`));
     if (targets.length > 0 && !(await backend.deploy(stack, "destroy", signal, { args }))) {

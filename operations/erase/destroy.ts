@@ -60,10 +60,7 @@ async function destroyStack(
   const requireSameState = await watchState(flags, "destroy");
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const { stack } = parseUrn(state.prefix);
-    const site = await readProtectingSite(terminal, flags, state);
-    const protection = findStackProtection(site, state);
-    refuseProtected(state, protection);
-    if (!flags.erase && site !== undefined) refuseLossAgainstSite(state, site);
+    const { site, protection } = await requireUnprotected(terminal, flags, state);
     const request = requestOf(flags, state, site, protection);
     const hosts = await terminal.during("looking at the hosts", () =>
       stackHosts.findStackData(request),
@@ -85,11 +82,8 @@ async function destroyStack(
       await confirmByTypingName(terminal, question, stack, flags.confirm, stackHosts.signal);
       await requireSameState();
       await recheckAfterAnswer(async () => {
-        const siteNow = await readProtectingSite(terminal, flags, state);
-        const now = findStackProtection(siteNow, state);
-        refuseProtected(state, now);
-        if (!flags.erase && siteNow !== undefined) refuseLossAgainstSite(state, siteNow);
-        refuseErasingSparedVms(state, hosts, now);
+        const now = await requireUnprotected(terminal, flags, state);
+        refuseErasingSparedVms(state, hosts, now.protection);
       });
       stackHosts.signal.throwIfAborted();
       if (hasResources) await runDestroy(terminal, flags, state, confirmation, onStart);
@@ -108,6 +102,15 @@ async function destroyStack(
 
 const keepsData = ({ erasedBy, listing }: HostData): boolean =>
   erasedBy === "nobody" && listing.data.length > 0;
+
+/** Reads the site, and throws if it or the state protects what this destroy would delete. */
+async function requireUnprotected(terminal: Terminal, flags: DestroyFlags, state: StackState) {
+  const site = await readProtectingSite(terminal, flags, state);
+  const protection = findStackProtection(site, state);
+  refuseProtected(state, protection);
+  if (!flags.erase && site !== undefined) refuseLossAgainstSite(state, site);
+  return { site, protection };
+}
 
 /** Only a destroy that loses data needs the site file, because that can protect data. */
 async function readProtectingSite(

@@ -79,7 +79,7 @@ async function purgeOne(
     throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
   }
   const isStack = name === parseUrn(prefix).stack && parseCopyStackName(name) !== undefined;
-  if (isStack && (await purgeSiteCopy(terminal, stackHosts, { resources, prefix }, flags))) return;
+  if (isStack && (await purgeSiteCopy(terminal, stackHosts, state, flags))) return;
   const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
   // An interruption makes hosts look unreachable.
   stackHosts.signal.throwIfAborted();

@@ -1,17 +1,15 @@
 /** The steps of a recovery that give the claims their data. steps.ts has their order. */
 import { ProviderError } from "../../base/errors";
 import type { VolumeDirectory } from "../../clients/apps/directories";
-import { KubeRestClient } from "../../clients/kube/objectClient";
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
-import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import { list, plural } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
-import { isVolumeDataGone } from "../../provider/survey/apps";
 import { findStrayDirectories } from "../../provider/survey/directories";
 import type { RestoreLosses } from "../backups/claims/restic";
-import { withClusterApi } from "../stack/releasedVolumes";
+import { withClaimWork } from "../backups/claims/work";
 import { withSiteHosts } from "../stack/siteHosts";
 import { CliError, EXIT } from "../terminal/errors";
 import { describeClaimFate, describeOtherData, describeStrayDirectories } from "./claimText";
@@ -46,16 +44,9 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingDa
     confirmLosses: refuseDamagedBackup,
   };
   await withSiteHosts(recovery, (context) =>
-    withClusterApi(context, "claims", (api) => {
-      const work = {
-        api,
-        objects: new KubeRestClient(api, context),
-        call: context,
-        podStartMs: POD_START_MS,
-      };
-      const isDataGone = (volume: PersistentVolume) => isVolumeDataGone(context, volume);
-      return recoverClaims({ ...work, ...reports, isDataGone }, record);
-    }),
+    withClaimWork(context, (work) =>
+      recoverClaims({ ...work, ...reports, podStartMs: POD_START_MS }, record),
+    ),
   );
   const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
   if (failures.every(needsUser)) {

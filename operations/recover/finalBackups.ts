@@ -4,17 +4,15 @@
  */
 import { within } from "../../base/wait";
 import { listBackupSchedules } from "../../clients/k8up/objects";
-import { KubeRestClient } from "../../clients/kube/objectClient";
 import { ownCommand } from "../../contract/commands";
 import type { Context } from "../../provider/lifecycle/resource";
 import { backUpClaimsAndReport } from "../backups/claims/command";
+import { withClaimWork } from "../backups/claims/work";
 import { backUpClusterAndReport } from "../backups/cluster/backup";
-import { withClusterApi } from "../stack/releasedVolumes";
 import { errorText } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 
 const CLUSTER_SECONDS = 3600;
-const POD_START_MS = 300_000;
 
 /**
  * Returns a line for each backup that is missing. `waiting`: the claims that lack their data. K8up
@@ -41,10 +39,8 @@ export async function makeFinalBackups(
     const call = within(context, CLUSTER_SECONDS);
     await attempt("the recovered cluster", "backup", () => backUpClusterAndReport(terminal, call));
   }
-  await withClusterApi(context, "claims", async (api) => {
-    const objects = new KubeRestClient(api, context);
-    const work = { objects, call: context, podStartMs: POD_START_MS };
-    for (const schedule of await listBackupSchedules(objects)) {
+  await withClaimWork(context, async (work) => {
+    for (const schedule of await listBackupSchedules(work.objects)) {
       const { namespace } = schedule;
       const words = `claims backup ${namespace}`;
       if (waiting.some((claim) => claim.startsWith(`${namespace}/`))) {

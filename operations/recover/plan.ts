@@ -86,7 +86,8 @@ export async function planRecovery(
     ? await chooseClusterBackup(context, model, survey, search, options)
     : undefined;
   refuseUnfitKeys(model, losses, losses.isClusterLost && backup === undefined);
-  await refuseBrokenFlake(site);
+  // The caller shows the progress, and the previews show the warnings.
+  await evaluateFlake(silentTerminal(site.terminal), site.flags.directory, model);
 
   const lostVms = vmsWithoutDisks(survey, losses);
   const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
@@ -143,12 +144,6 @@ async function prepareBackupSearch(
     skipsUnreadable: skipUnreadable === true,
     remarks: [],
   };
-}
-
-/** The caller shows the progress, and the previews show the warnings. */
-async function refuseBrokenFlake({ terminal, flags, model }: SiteAccess): Promise<void> {
-  const quiet = silentTerminal(terminal);
-  await evaluateFlake(quiet, flags.directory, model);
 }
 
 async function readVolumesOfBackup(

@@ -10,16 +10,11 @@ import type { ClaimHistory } from "../../../clients/k8up/history";
 import type { BackupSchedule } from "../../../clients/k8up/objects";
 import { EXCLUDE_CLAIM_REMEDY, describeBackupObstacle } from "../../../clients/k8up/obstacles";
 import { isSnapshotIncomplete } from "../../../clients/k8up/receipts";
-import { KubeRestClient } from "../../../clients/kube/objectClient";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { pvcTitle } from "../../../clients/kube/volumes";
-import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list, plural } from "../../../contract/plural";
-import type { Context } from "../../../provider/lifecycle/resource";
-import { isVolumeDataGone } from "../../../provider/survey/apps";
 import { withStackCluster } from "../../stack/cluster";
-import { withClusterApi } from "../../stack/releasedVolumes";
 import { explainCheckFault } from "../../status/findings/dailyCheck";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
@@ -35,10 +30,11 @@ import type { ClaimRestorePlan } from "./plan";
 import type { ClaimWork } from "./pods";
 import type { RestoreLosses } from "./restic";
 import { restoreClaims } from "./restore";
+import { withClaimWork } from "./work";
+import type { ClaimWorkWithHosts } from "./work";
 
 /** A large claim takes days over a slow line. */
 const WORK_SECONDS = 20 * 24 * 3600;
-const POD_START_MS = 300_000;
 
 export interface ClaimRestoreFlags extends StackFlags {
   snapshot?: string;
@@ -49,14 +45,11 @@ export interface ClaimRestoreFlags extends StackFlags {
 function withClaims(
   terminal: Terminal,
   flags: StackFlags,
-  use: (work: ClaimWork, context: Context, api: KubeRequestSender) => Promise<ExitCode>,
+  use: (work: ClaimWorkWithHosts) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  return withStackCluster(terminal, flags, ({ context }) => {
-    const call = within(context, WORK_SECONDS);
-    return withClusterApi(call, "claims", (api) =>
-      use({ objects: new KubeRestClient(api, call), call, podStartMs: POD_START_MS }, call, api),
-    );
-  });
+  return withStackCluster(terminal, flags, ({ context }) =>
+    withClaimWork(within(context, WORK_SECONDS), use),
+  );
 }
 
 export function claimsBackupCommand(
@@ -187,9 +180,8 @@ export function claimsRestoreCommand(
   if (snapshot !== undefined && names.length > 1) {
     failUsage("a snapshot has the data of only one claim", "Pass one claim with --snapshot.");
   }
-  return withClaims(terminal, flags, async (work, context, api) => {
-    const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
-      isVolumeDataGone(context, volume);
+  return withClaims(terminal, flags, async (work) => {
+    const { call, isDataGone } = work;
     const plans: ClaimRestorePlan[] = [];
     let code: ExitCode = EXIT.done;
     // A claim without a usable backup must not hold up the others.
@@ -211,15 +203,15 @@ export function claimsRestoreCommand(
     if (plans.length === 0) return code;
 
     terminal.note(plans.map(planText).join("\n"));
-    const question = `Restore in the stack ${parseUrn(context.urn).stack}?`;
-    const agrees = yes || (await askYesNo(question, "Pass --yes.", false, context.signal));
+    const question = `Restore in the stack ${parseUrn(call.urn).stack}?`;
+    const agrees = yes || (await askYesNo(question, "Pass --yes.", false, call.signal));
     if (!agrees) throw new CliError("nothing was restored", EXIT.usage);
 
-    const restored = await restoreClaims(api, work, plans, {
+    const restored = await restoreClaims(work, plans, {
       onFailure,
       async confirmLosses(name, losses) {
         terminal.note(lossesText(name, losses));
-        if (!(await acceptsTheRest(flags, context.signal))) {
+        if (!(await acceptsTheRest(flags, call.signal))) {
           const words =
             snapshot === undefined ? names.map(pvcTitle) : [pvcTitle(name), "--snapshot", snapshot];
           throw damagedBackupError(name, words);

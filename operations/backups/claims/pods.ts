@@ -4,12 +4,17 @@ import type { Call } from "../../../clients/host/operation";
 import { K8UP_JOB } from "../../../clients/k8up/objects";
 import { ApiFailure } from "../../../clients/kube/failure";
 import { isConditionTrue } from "../../../clients/kube/objectClient";
-import type { KubeObject, KubeRestClient } from "../../../clients/kube/objectClient";
+import type {
+  KubeObject,
+  KubeRequestSender,
+  KubeRestClient,
+} from "../../../clients/kube/objectClient";
 import { mainCauseOfPod } from "../../../clients/readiness/reasons";
 import { fromJson } from "../../../contract/json";
 
 /** The API of the cluster, and the limits and the progress of a command. */
 export interface ClaimWork {
+  api: KubeRequestSender;
   objects: KubeRestClient;
   call: Pick<Call, "deadline" | "signal" | "status">;
   /** How long a pod may wait for its node, its volume and its image. */

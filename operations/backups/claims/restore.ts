@@ -16,7 +16,6 @@ import { sha256 } from "../../../base/hash";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { K8UP_BACKUP } from "../../../clients/k8up/objects";
 import { ApiFailure } from "../../../clients/kube/failure";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
   PV_API,
   claimsApiPath,
@@ -64,7 +63,6 @@ export interface RestoredClaim extends ReattachResult {
 
 /** Fills all volumes, and then attaches them together, because one app may have several. */
 export async function restoreClaims(
-  api: KubeRequestSender,
   work: ClaimWork,
   plans: readonly ClaimRestorePlan[],
   dialog: ClaimRestoreDialog,
@@ -91,7 +89,7 @@ export async function restoreClaims(
       dialog.onFailure(heldBackError(plan.name, name));
     }
   }
-  const attaching = [...volumes].map(([plan, volume]) => attach(api, work, plan, volume));
+  const attaching = [...volumes].map(([plan, volume]) => attach(work, plan, volume));
   // The failure of one must not leave another claim deleted.
   await Promise.allSettled(attaching);
   return Promise.all(attaching);
@@ -201,12 +199,11 @@ function releaseToClaim(work: ClaimWork, name: PvcName, volumeName: string): Pro
 
 /** Steps 4 and 5. */
 async function attach(
-  api: KubeRequestSender,
   work: ClaimWork,
   plan: ClaimRestorePlan,
   volume: string,
 ): Promise<RestoredClaim> {
-  const { objects, call } = work;
+  const { api, objects, call } = work;
   const current = await getPvc(objects, plan.name);
   const listed = plan.claim?.metadata;
   if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {

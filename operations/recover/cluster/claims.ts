@@ -2,9 +2,8 @@
 import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
 import { PollAgain, endsInTime, poll, within } from "../../../base/wait";
 import { listBackupSchedules } from "../../../clients/k8up/objects";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { getPersistentVolume, getPvc, listPersistentVolumes } from "../../../clients/kube/volumes";
-import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import type { PvcName } from "../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import type { ClaimRecovery, RecoveryRecord } from "../../../contract/recovery";
@@ -13,6 +12,7 @@ import type { ClaimRestorePlan } from "../../backups/claims/plan";
 import type { ClaimWork } from "../../backups/claims/pods";
 import { restoreClaims } from "../../backups/claims/restore";
 import type { ClaimRestoreDialog } from "../../backups/claims/restore";
+import type { ClaimWorkWithHosts } from "../../backups/claims/work";
 import { adoptVolumeDirectory } from "../../backups/volumes/adoption";
 import type { PodUsingPvc } from "../../backups/volumes/reattach";
 import { startClaimEmpty } from "./emptyClaim";
@@ -20,9 +20,7 @@ import { startClaimEmpty } from "./emptyClaim";
 /** How long Flux may take to apply a claim and its schedule in a new cluster. */
 const APPLY_SECONDS = 600;
 
-export interface ClaimRecoveryWork extends ClaimWork, ClaimRestoreDialog {
-  api: KubeRequestSender;
-  isDataGone: (volume: PersistentVolume) => Promise<boolean>;
+export interface ClaimRecoveryWork extends ClaimWorkWithHosts, ClaimRestoreDialog {
   /** Gets a line for each claim whose step has ended. */
   onDone: (claim: string, text: string) => void;
 }
@@ -48,7 +46,7 @@ export async function recoverClaims(
       work.onFailure(error);
     }
   }
-  for (const { claim } of await restoreClaims(work.api, work, plans, work)) {
+  for (const { claim } of await restoreClaims(work, plans, work)) {
     work.onDone(claim, "has the data of its backup, and restic has verified it");
   }
 }

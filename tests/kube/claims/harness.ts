@@ -191,7 +191,7 @@ class BackupCluster {
   /** For a test that calls the provider itself. */
   work(status: (text: string) => void = () => undefined, api = this.api): ClaimWork {
     const call = { deadline: Date.now() + 600_000, signal: new AbortController().signal, status };
-    return { objects: new KubeRestClient(api, call), call, podStartMs: 150_000 };
+    return { api, objects: new KubeRestClient(api, call), call, podStartMs: 150_000 };
   }
 
   /** What a command would get from the state of a stack. */

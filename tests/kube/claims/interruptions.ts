@@ -27,7 +27,7 @@ async function plan(space: BackupNamespace): Promise<ClaimRestorePlan[]> {
 }
 
 const restore = (plans: ClaimRestorePlan[], api = backups.api) =>
-  restoreClaims(api, backups.work(undefined, api), plans, {
+  restoreClaims(backups.work(undefined, api), plans, {
     confirmLosses: () => Promise.reject(new Error("nothing is lost")),
     onFailure(error) {
       throw error;
