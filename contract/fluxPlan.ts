@@ -1,4 +1,5 @@
-/** What Flux does with a new tree. It never contains a secret value. Imports nothing. Pure. */
+/** What Flux does with a new tree. It never contains a secret value. Pure. */
+import { z } from "zod";
 
 /**
  * In the order of a report.
@@ -8,47 +9,45 @@
 export const FLUX_ACTIONS = ["delete", "abandon", "change", "move", "create"] as const;
 export type FluxAction = (typeof FLUX_ACTIONS)[number];
 
-export interface FluxChange {
-  action: FluxAction;
+const fluxChange = z.object({
+  action: z.enum(FLUX_ACTIONS),
   /** `KIND NAMESPACE/NAME`, or `KIND NAME`. */
-  object: string;
+  object: z.string(),
   /** Lines such as `chart: 1.2.0 -> 1.3.0`. */
-  details: string[];
-}
+  details: z.array(z.string()),
+});
+export type FluxChange = z.infer<typeof fluxChange>;
 
-export interface KustomizationPlan {
+const kustomizationPlan = z.object({
   /** `NAMESPACE/NAME`. */
-  name: string;
+  name: z.string(),
   /** Why Flux does not make these changes now, for example a suspension. Empty: it makes them. */
-  held: string;
+  held: z.string(),
   /** In the order of `FLUX_ACTIONS`. */
-  changes: FluxChange[];
-}
+  changes: z.array(fluxChange),
+});
+export type KustomizationPlan = z.infer<typeof kustomizationPlan>;
 
 /** An object with data that Flux deletes, itself or with another object. */
-export interface FluxLoss {
-  object: string;
+const fluxLoss = z.object({
+  object: z.string(),
   /** For example `with Namespace shop, which Kustomization flux-system/apps deletes`. */
-  why: string;
-}
+  why: z.string(),
+});
+export type FluxLoss = z.infer<typeof fluxLoss>;
 
-export interface FluxPlan {
+export const fluxPlanSchema = z.object({
   /** False: Flux reads another Git server, and acts when the commit arrives there. */
-  isPushed: boolean;
+  isPushed: z.boolean(),
   /** The objects whose data goes. */
-  losses: FluxLoss[];
+  losses: z.array(fluxLoss),
   /** The claims whose volume stays, with its data. Absent: none. */
-  released?: FluxLoss[] | undefined;
+  released: z.array(fluxLoss).optional(),
   /** How to keep the data of the claims among `losses`. Absent: nothing would keep it. */
-  advice?: string | undefined;
+  advice: z.string().optional(),
   /** Only those with changes, and first those that delete. */
-  kustomizations: KustomizationPlan[];
+  kustomizations: z.array(kustomizationPlan),
   /** What could not be read, each with its cause. The plan says nothing about it. */
-  unread: string[];
-}
-
-/** The plan as a line of the file of notices: contract/notices.ts. */
-export interface FluxNotice extends FluxPlan {
-  kind: "flux";
-  urn: string;
-}
+  unread: z.array(z.string()),
+});
+export type FluxPlan = z.infer<typeof fluxPlanSchema>;

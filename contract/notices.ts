@@ -3,8 +3,10 @@
  * that no message for people has to be parsed. The provider appends them to the file that the
  * environment names, one JSON object per line. Pure.
  */
-import type { PlanBasis } from "./confirmation";
-import type { FluxNotice } from "./fluxPlan";
+import { z } from "zod";
+import { planBasisSchema } from "./confirmation";
+import { fluxPlanSchema } from "./fluxPlan";
+import { fromJson, isJsonMap } from "./json";
 
 /** The environment variable with the path of the file. Unset: no notices. */
 export const NOTICES_FILE_ENV = "PULUMI_MICROVM_NOTICES";
@@ -31,27 +33,22 @@ export const PLAN_EFFECTS = [
 export type PlanEffect = (typeof PLAN_EFFECTS)[number];
 
 /** A package whose version changes. A version is absent where the package is. */
-export interface PackageChange {
-  name: string;
-  from?: string;
-  to?: string;
-}
+const packageChange = z.object({
+  name: z.string(),
+  from: z.string().exactOptional(),
+  to: z.string().exactOptional(),
+});
+export type PackageChange = z.infer<typeof packageChange>;
 
 /** What a planned update or creation of one resource does. */
-export interface ResourcePlan {
-  effect: PlanEffect;
+const resourcePlan = z.object({
+  effect: z.enum(PLAN_EFFECTS),
   /** Why, for people. Empty for `nothing`. */
-  reason: string;
+  reason: z.string(),
   /** Empty if nothing changes, or if the flake does not state packages. */
-  packages: PackageChange[];
-}
-
-export interface PlanNotice extends ResourcePlan {
-  kind: "plan";
-  urn: string;
-  /** The step makes, finishes or undoes the move of its VM. */
-  isMove?: true;
-}
+  packages: z.array(packageChange),
+});
+export type ResourcePlan = z.infer<typeof resourcePlan>;
 
 /** What happens to members of the k0s cluster, in its order. */
 export const CLUSTER_ACTIONS = [
@@ -66,141 +63,103 @@ export const CLUSTER_ACTIONS = [
 ] as const;
 export type ClusterAction = (typeof CLUSTER_ACTIONS)[number];
 
-export interface ClusterStep {
-  action: ClusterAction;
+const clusterStep = z.object({
+  action: z.enum(CLUSTER_ACTIONS),
   /** Several are done side by side. */
-  names: string[];
+  names: z.array(z.string()),
   /** `kc2 joins`, with the quorum before and after. */
-  text: string;
+  text: z.string(),
   /** What blocks the step, with remedies. What follows a blocked step is not planned. */
-  blockers: string[];
-}
+  blockers: z.array(z.string()),
+});
+export type ClusterStep = z.infer<typeof clusterStep>;
 
 /** What a planned update does to the cluster. */
-export interface ClusterPlan {
-  name: string;
-  steps: ClusterStep[];
+const clusterPlan = z.object({
+  name: z.string(),
+  steps: z.array(clusterStep),
   /** Why the API can be unavailable meanwhile. Empty: it stays available. */
-  interruption: string;
+  interruption: z.string(),
   /**
    * Why the members could not be read. The plan then uses the recorded members. Empty if they were
    * read.
    */
-  unread: string;
+  unread: z.string(),
   /** What the plan does not say of its steps. May be empty. */
-  remark: string;
-}
-
-export interface ClusterNotice extends ClusterPlan {
-  kind: "cluster";
-  urn: string;
-}
+  remark: z.string(),
+});
+export type ClusterPlan = z.infer<typeof clusterPlan>;
 
 /** A Service whose address a node announces, or an app. */
-export interface ServiceOutage {
+const serviceOutage = z.object({
   /** NAMESPACE/NAME. */
-  name: string;
+  name: z.string(),
   /** When it can be unreachable, and why: `while kc1 restarts (...)`. Empty: it stays reachable. */
-  occasions: string[];
-}
-
-/** The Services that a resource makes unreachable when it takes members of the cluster down. */
-export interface ServiceOutageNotice {
-  kind: "services";
-  urn: string;
-  services: ServiceOutage[];
-  /** The apps whose pods cannot move meanwhile. Absent: none. */
-  apps?: ServiceOutage[] | undefined;
-}
+  occasions: z.array(z.string()),
+});
+export type ServiceOutage = z.infer<typeof serviceOutage>;
 
 /** What is on the host already: nothing, an object that is kept, or an image that is erased. */
-export const HOST_LEFTOVER_KINDS = ["nothing", "kept", "erased"] as const;
-export type HostLeftoverKind = (typeof HOST_LEFTOVER_KINDS)[number];
-
-/** What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`. */
-export interface HostLeftoverNotice {
-  kind: "found";
-  urn: string;
-  found: HostLeftoverKind;
-}
-
-/** A call of the engine failed. The engine shows the same as text. */
-export interface FailureNotice {
-  kind: "failure";
-  urn: string;
-  /** What failed to answer: the hypervisor of the resource, or `cluster NAME`. */
-  host: string;
-  /** One of the causes in base/errors.ts. */
-  cause: string;
-  what: string;
-  remedy?: string;
-}
-
-/** The first attempt to connect to a hypervisor has failed. The provider may try again. */
-export interface HostUnreachableNotice {
-  kind: "silence";
-  urn: string;
-  host: string;
-  what: string;
-}
-
-/** A hypervisor that is new to the state has VMs of this stack. */
-export interface TakeoverNotice {
-  kind: "takeover";
-  urn: string;
-  vms: string[];
-}
-
-/** The identity of the image that the deletion of a volume removes. */
-export interface ImageIdentityNotice {
-  kind: "image";
-  urn: string;
-  identity: string;
-}
-
-/** A part of what the program has based its plan on. */
-export interface PlanBasisNotice extends Partial<PlanBasis> {
-  kind: "basis";
-  urn: string;
-}
-
-/** The preview goes on, so that a draft can be reviewed, but an `up` would fail. */
-export interface RefusalNotice {
-  kind: "refusal";
-  urn: string;
-  what: string;
-}
-
-/** This warning of a resource is about a fault: it threatens data or the cluster. */
-export interface FaultNotice {
-  kind: "fault";
-  urn: string;
-  text: string;
-}
+const hostLeftoverKind = z.enum(["nothing", "kept", "erased"]);
+export type HostLeftoverKind = z.infer<typeof hostLeftoverKind>;
 
 /** If this variable is set, a refresh also sends the survey of provider/survey/data.ts. */
 export const DATA_SURVEY_ENV = "PULUMI_MICROVM_SURVEY";
 
-export interface DataSurveyNotice {
-  kind: "survey";
-  urn: string;
-  survey: object;
-}
+const notice = <Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fields: Fields) =>
+  z.object({ kind: z.literal(kind), urn: z.string(), ...fields });
 
-export type ProviderNotice =
-  | FaultNotice
-  | DataSurveyNotice
-  | RefusalNotice
-  | PlanNotice
-  | ClusterNotice
-  | ServiceOutageNotice
-  | FluxNotice
-  | HostLeftoverNotice
-  | FailureNotice
-  | HostUnreachableNotice
-  | TakeoverNotice
-  | ImageIdentityNotice
-  | PlanBasisNotice;
+const providerNotice = z.discriminatedUnion("kind", [
+  notice("plan", {
+    ...resourcePlan.shape,
+    /** The step makes, finishes or undoes the move of its VM. */
+    isMove: z.literal(true).exactOptional(),
+  }),
+  notice("cluster", clusterPlan.shape),
+  notice("flux", fluxPlanSchema.shape),
+  // The Services that a resource makes unreachable when it takes members of the cluster down.
+  notice("services", {
+    services: z.array(serviceOutage),
+    /** The apps whose pods cannot move meanwhile. Absent: none. */
+    apps: z.array(serviceOutage).optional(),
+  }),
+  // What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`.
+  notice("found", { found: hostLeftoverKind }),
+  // A call of the engine failed. The engine shows the same as text.
+  notice("failure", {
+    /** What failed to answer: the hypervisor of the resource, or `cluster NAME`. */
+    host: z.string(),
+    /** One of the causes in base/errors.ts. */
+    cause: z.string(),
+    what: z.string(),
+    remedy: z.string().exactOptional(),
+  }),
+  // The first attempt to connect to a hypervisor has failed. The provider may try again.
+  notice("silence", { host: z.string(), what: z.string() }),
+  // A hypervisor that is new to the state has VMs of this stack.
+  notice("takeover", { vms: z.array(z.string()) }),
+  // The identity of the image that the deletion of a volume removes.
+  notice("image", { identity: z.string() }),
+  // A part of what the program has based its plan on.
+  notice("basis", planBasisSchema.shape),
+  // The preview goes on, so that a draft can be reviewed, but an `up` would fail.
+  notice("refusal", { what: z.string() }),
+  // This warning of a resource is about a fault: it threatens data or the cluster.
+  notice("fault", { text: z.string() }),
+  notice("survey", { survey: z.custom<object>(isJsonMap) }),
+]);
+
+/** A notice as the provider and the program write it. */
+export type ProviderNotice = z.input<typeof providerNotice>;
+export type Notice<Kind> = Extract<z.output<typeof providerNotice>, { kind: Kind }>;
+
+/** Returns the notices of each kind in the text of the file. Ignores those of a newer provider. */
+export function readNotices(
+  text: string,
+): <Kind extends ProviderNotice["kind"]>(kind: Kind) => Notice<Kind>[] {
+  const all = text.split("\n").flatMap((line) => fromJson(providerNotice, line) ?? []);
+  return (kind) => all.filter((one): one is Notice<typeof kind> => one.kind === kind);
+}
 
 /** Causes of a failure after which the state of the host is unknown. */
 export const UNREAD_CAUSES: readonly string[] = [

@@ -4,7 +4,7 @@
  */
 import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { nixString } from "../../operations/setup/init/quote";
+import { nixString } from "../../operations/setup/init/nixText";
 import { run } from "../../support/command";
 import { checkout } from "../../lab/paths";
 import { COMMIT } from "./inputs";

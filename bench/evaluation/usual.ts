@@ -5,7 +5,7 @@
  * script that goes up and lists a directory. Like agenix, one has an input that follows "".
  */
 import { join } from "node:path";
-import { nixString } from "../../operations/setup/init/quote";
+import { nixString } from "../../operations/setup/init/nixText";
 import { writeMissingFiles } from "../../operations/setup/init/repository";
 import { asInput } from "./inputs";
 import type { Repository } from "./repository";

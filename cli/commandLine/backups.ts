@@ -1,7 +1,7 @@
 /** The commands for backups of the cluster. */
 import type { Command } from "commander";
 import type { RecoverFlags } from "../../operations/recover/command";
-import type { JsonFlag } from "../../operations/terminal/json";
+import type { JsonFlag } from "../../operations/terminal/terminal";
 import type { CliContext } from "./invocation";
 
 export function addBackupCommands(program: Command, context: CliContext): void {

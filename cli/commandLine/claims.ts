@@ -3,7 +3,7 @@ import { InvalidArgumentError } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
 import type { ClaimRestoreFlags } from "../../operations/backups/claims/command";
-import type { JsonFlag } from "../../operations/terminal/json";
+import type { JsonFlag } from "../../operations/terminal/terminal";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
@@ -25,7 +25,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
       const { addClaimBackupsCommand } =
         await import("../../operations/setup/backups/addBackups.js");
-      end(await addClaimBackupsCommand(terminal, address, namespace, await shared()));
+      await addClaimBackupsCommand(terminal, address, namespace, await shared());
     });
   claims
     .command("password")
@@ -33,7 +33,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .action(async () => {
       const { claimsPasswordCommand } =
         await import("../../operations/setup/backups/addBackups.js");
-      end(await claimsPasswordCommand(terminal, await shared()));
+      await claimsPasswordCommand(terminal, await shared());
     });
   claims
     .command("backup")
@@ -85,7 +85,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
 
 /** Adds `reattach` or `claims reattach`. */
 export function addReattachCommand(parent: Command, context: CliContext): void {
-  const { terminal, withStack, end } = context;
+  const { terminal, withStack } = context;
   parent
     .command("reattach")
     .description("give a released volume, or a directory on a worker, back to its claim")
@@ -94,7 +94,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
-      end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
+      await reattachCommand(terminal, name, await withStack({ yes: false, ...flags }));
     });
 }
 

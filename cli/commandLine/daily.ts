@@ -23,7 +23,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .argument("[file]", "where to write it", "kubeconfig")
     .action(async (file: string) => {
       const { kubeconfigCommand } = await import("../../operations/machines/kubeconfig.js");
-      end(await kubeconfigCommand(terminal, file, await shared()));
+      await kubeconfigCommand(terminal, file, await shared());
     });
 
   program
@@ -59,6 +59,6 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .action(async (name: string, flags: { follow?: boolean; lines: number }) => {
       const { logsCommand } = await import("../../operations/machines/logs.js");
       const verbatim = { ...terminal, print: (line: string) => plain.print(line) };
-      end(await logsCommand(verbatim, name, await withStack({ follow: false, ...flags })));
+      await logsCommand(verbatim, name, await withStack({ follow: false, ...flags }));
     });
 }

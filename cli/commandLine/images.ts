@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
-export function addImageCommands(program: Command, { terminal, shared, end }: CliContext): void {
+export function addImageCommands(program: Command, { terminal, shared }: CliContext): void {
   program
     .command("images")
     .description("put your own container images on the workers")
@@ -18,6 +18,6 @@ export function addImageCommands(program: Command, { terminal, shared, end }: Cl
         const { selectHeldCopy } = await import("../../operations/copies/command.js");
         target = await selectHeldCopy(target, holder);
       }
-      end(await imagesLoadCommand(terminal, files, target));
+      await imagesLoadCommand(terminal, files, target);
     });
 }

@@ -15,6 +15,6 @@ export interface CliContext {
   withStack: <Flags extends object>(flags: Flags) => Promise<Flags & StackFlags>;
   /** The same with options for Pulumi, which may name them too. Returns the other options. */
   sharedWith: (options: readonly string[]) => Promise<{ target: StackFlags; args: string[] }>;
-  /** Takes the exit code of the command. */
+  /** Takes the exit code of a command that has several results. Default: 0. */
   end: (code: number) => void;
 }

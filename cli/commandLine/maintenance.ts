@@ -33,7 +33,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     )
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
       const { purgeCommand } = await import("../../operations/erase/purge.js");
-      end(await purgeCommand(terminal, [name, ...more], await withStack(flags)));
+      await purgeCommand(terminal, [name, ...more], await withStack(flags));
     });
 
   program
@@ -44,7 +44,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .option("--recover-lock", "remove the lock that a killed job with this option has left")
     .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {
       const { destroyCommand } = await import("../../operations/erase/destroy.js");
-      end(await destroyCommand(terminal, await withStack({ erase: false, ...flags })));
+      await destroyCommand(terminal, await withStack({ erase: false, ...flags }));
     });
 
   program
@@ -53,7 +53,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runDrain } = await import("../../operations/machines/drain.js");
-      end(await runDrain(terminal, host, await shared()));
+      await runDrain(terminal, host, await shared());
     });
 
   program
@@ -62,7 +62,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runUndrain } = await import("../../operations/machines/drain.js");
-      end(await runUndrain(terminal, host, await shared()));
+      await runUndrain(terminal, host, await shared());
     });
 
   program
@@ -70,6 +70,6 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
     .action(async () => {
       const { runAuthorizeKeys } = await import("../../operations/machines/authorizeKeys.js");
-      end(await runAuthorizeKeys(terminal, await shared()));
+      await runAuthorizeKeys(terminal, await shared());
     });
 }

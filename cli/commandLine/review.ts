@@ -62,7 +62,7 @@ export function addReviewCommands(
     .option("--same-ref", "wait only for jobs of the same pull request or branch")
     .action(async (workflows: string[], flags: QueueFlags) => {
       const { queue } = await import("../../operations/forge/queue.js");
-      end(await queue(terminal, workflows, flags));
+      await queue(terminal, workflows, flags);
     });
 }
 

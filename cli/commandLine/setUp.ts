@@ -6,7 +6,7 @@ import type { InitFlags } from "../../operations/setup/init/request";
 import type { CliContext } from "./invocation";
 import { collectOption, parsePositiveInt } from "./values";
 
-export function addInitCommand(program: Command, { plain, end }: CliContext): void {
+export function addInitCommand(program: Command, { plain }: CliContext): void {
   program
     .command("init")
     .description("read NixOS hosts, and write the repository of a site that fits them")
@@ -35,12 +35,12 @@ export function addInitCommand(program: Command, { plain, end }: CliContext): vo
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
       const place = { directory: resolve(cwd), ...(stack !== undefined && { stack }) };
       const { initCommand } = await import("../../operations/setup/init.js");
-      end(await initCommand(plain, hosts, { ...flags, ...place }));
+      await initCommand(plain, hosts, { ...flags, ...place });
     });
 }
 
 export function addGuestKeyCommand(program: Command, context: CliContext): void {
-  const { terminal, withStack, end } = context;
+  const { terminal, withStack } = context;
   program
     .command("guest-key")
     .description("keep the SSH host key of a VM as a secret, and print its age recipient")
@@ -50,7 +50,7 @@ export function addGuestKeyCommand(program: Command, context: CliContext): void 
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
       const { guestKeyCommand } = await import("../../operations/machines/guestKey.js");
       const given = await withStack({ ssh: false, fromHost: false, ...flags });
-      end(await guestKeyCommand(terminal, vms, given));
+      await guestKeyCommand(terminal, vms, given);
     });
 }
 

@@ -133,3 +133,13 @@ export const isPvReserved = ({ spec: { claimRef } }: PersistentVolume): boolean 
 /** The claim of a generic ephemeral volume, which ends with its pod. */
 export const isEphemeralClaim = ({ metadata }: KubePvc): boolean =>
   metadata.ownerReferences.some(({ kind, controller }) => kind === "Pod" && controller === true);
+
+const withClaims = z.object({
+  volumes: z
+    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
+    .default([]),
+});
+
+/** The names of the claims that a pod or its template mounts. */
+export const mountedClaims = ({ spec }: { spec?: unknown }): string[] =>
+  withClaims.parse(spec ?? {}).volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
 import { shortReason } from "../kube/podWaitLimit";
+import { mountedClaims } from "../kube/volumes";
 
 const PODS = 3;
 const EVENTS = 5;
@@ -28,13 +29,6 @@ const container = z.object({
 });
 
 const pod = z.object({
-  spec: z
-    .object({
-      volumes: z
-        .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-        .default([]),
-    })
-    .prefault({}),
   status: z
     .object({
       phase: z.string().default(""),
@@ -105,7 +99,7 @@ function warningsAbout({ metadata }: KubeObject, warnings: readonly KubeObject[]
 /** The scheduler only says that a claim is not bound. The claim's events say why. */
 function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]): string[] {
   const all = warnings.map((one) => event.parse(one));
-  return claimNames(object).flatMap((claim) => {
+  return mountedClaims(object).flatMap((claim) => {
     const own = all.filter(
       ({ involvedObject: { kind, namespace, name } }) =>
         kind === "PersistentVolumeClaim" &&
@@ -115,9 +109,6 @@ function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]
     return latestEvents(own).map((text) => `claim ${claim}: ${text}`);
   });
 }
-
-const claimNames = (object: KubeObject): string[] =>
-  pod.parse(object).spec.volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
 
 const schedulingFaults = (object: KubeObject): string[] =>
   statusConditions(object)
@@ -147,7 +138,7 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
   const { name, namespace } = object.metadata;
   const { status } = pod.parse(object);
-  const claims = claimNames(object);
+  const claims = mountedClaims(object);
   const of = `pod ${namespace}/${name}`;
   return [
     ...schedulingFaults(object).map((fault) => `${of}: ${fault}`),

@@ -22,6 +22,7 @@ import type { StackObjects } from "../../provider/resources/hypervisor/stackObje
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
 import { readProjectName } from "../pulumi/config";
+import { parseDeployment } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
 import { withOpenHosts, StackHosts } from "../stack/stackHosts";
 import { CliError, EXIT, errorText } from "../terminal/errors";
@@ -39,13 +40,8 @@ export interface CopyRun {
   config: () => Promise<ProviderConfig>;
 }
 
-const exported = z.looseObject({
-  deployment: z.looseObject({
-    resources: z
-      .array(z.object({ urn: z.string(), type: z.string(), protect: z.boolean().default(false) }))
-      .nullish(),
-  }),
-});
+/** Keeps all fields, because an emptied state is imported again. */
+const exported = z.looseObject({ deployment: z.looseObject({}) });
 
 /**
  * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
@@ -62,7 +58,7 @@ export async function eraseHeldCopy(
   await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
-  const resources = state.deployment.resources ?? [];
+  const { resources } = parseDeployment(text);
   refuseProtected(stack, resources);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);

@@ -8,28 +8,12 @@
  *
  * A tenancy is the record with which a stack reserves its part of a host.
  */
-import { z } from "zod";
 import { hostNameNow } from "../../base/configSchema";
 import type { HostConfig, ProviderConfig } from "../../base/configSchema";
 import { isResource } from "../pulumi/resources";
-import type { RawProperties } from "../pulumi/resources";
+import { parseDeployment } from "../pulumi/stacks";
+import type { ExportedResource } from "../pulumi/stacks";
 import { mergeConfigs, parseStackExport } from "../stack/state";
-
-const resource = z.object({
-  type: z.string(),
-  inputs: z
-    .record(z.string(), z.unknown())
-    .default({})
-    .transform((map): RawProperties<unknown> => map),
-});
-type Resource = z.infer<typeof resource>;
-
-const exported = z.object({
-  deployment: z.object({
-    resources: z.array(resource).nullish(),
-    pending_operations: z.array(z.object({ resource })).nullish(),
-  }),
-});
 
 export interface HostVisits {
   config: ProviderConfig;
@@ -53,8 +37,8 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
     const config = site ?? { hosts: {}, agent: false, identityFiles: [] };
     return { config, hosts: Object.keys(config.hosts), required: [], isCopy: false };
   }
-  const { resources, pending_operations: pending } = exported.parse(JSON.parse(state)).deployment;
-  const all = [...(resources ?? []), ...(pending ?? []).map((one) => one.resource)];
+  const { resources, pending } = parseDeployment(state);
+  const all = [...resources, ...pending.flatMap((one) => one.resource ?? [])];
   const used = all
     .filter((one) => one.type.startsWith("microvm:") && !isEmptyTenancy(one))
     .flatMap(({ inputs: { host } }) =>
@@ -74,11 +58,11 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
 }
 
 /** Whether the resource reserves a host for a copy, which proves that the stack is no lasting one. */
-const isTenancyOfCopy = ({ type, inputs }: Resource): boolean =>
+const isTenancyOfCopy = ({ type, inputs }: ExportedResource): boolean =>
   isResource({ type }, "Hypervisor") && inputs.copyOf !== undefined;
 
 /** Whether it is a copy's tenancy without VMs. Such a host has no data of it, and need not answer. */
-function isEmptyTenancy(one: Resource): boolean {
+function isEmptyTenancy(one: ExportedResource): boolean {
   const { wants = [] } = one.inputs;
   return isTenancyOfCopy(one) && Array.isArray(wants) && wants.length === 0;
 }

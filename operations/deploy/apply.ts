@@ -1,6 +1,6 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
 import { ownCommand } from "../../contract/commands";
-import { fetchBranchHead } from "../forge/branch";
+import { fetchBranchHead } from "../forge/api";
 import { findStackComment, mergedPullRequest } from "../forge/comments";
 import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/environment";
 import type { CommentMarker } from "../forge/marker";

@@ -23,9 +23,8 @@ import type { EngineRun, EngineTarget, PulumiRunOutput } from "../pulumi/engine"
 import type { EngineDiagnostic } from "../pulumi/events";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
-import { watchState } from "../pulumi/stacks";
+import { watchState, exportAfterSuccessfulUp } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
-import { exportAfterSuccessfulUp } from "../stack/lastRun";
 import { parseStackExport, readRecordedState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";

@@ -21,13 +21,11 @@ import { withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { cliCommandForStack } from "../terminal/advice";
 import { CliError, EXIT } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { wasInterrupted } from "../terminal/interrupt";
 import { confirmByTypingName } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { confirmationOfDestroy } from "./confirmation";
-import { buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "./plan";
+import { destroyedVolumes, buildDestroyPlan, formatDestroyPlan, destroyLosesData } from "./plan";
 import { refuseErasingSparedVms, refuseLossAgainstSite, refuseProtected } from "./protected";
 
 export interface DestroyFlags extends JobLockFlags {
@@ -36,7 +34,7 @@ export interface DestroyFlags extends JobLockFlags {
   confirm?: string;
 }
 
-export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<ExitCode> {
+export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<void> {
   try {
     return await withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
   } catch (error) {
@@ -55,7 +53,7 @@ async function destroyStack(
   terminal: Terminal,
   flags: DestroyFlags,
   onStart: OnPulumiStart | undefined,
-): Promise<ExitCode> {
+): Promise<void> {
   await refuseLockedStack(flags);
   const requireSameState = await watchState(flags, "destroy");
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
@@ -96,7 +94,6 @@ async function destroyStack(
       const command = cliCommandForStack(flags, "destroy --erase");
       terminal.print(`The next up uses the data that is kept${except}. To erase it: ${command}`);
     }
-    return EXIT.done;
   });
 }
 
@@ -166,4 +163,26 @@ async function erase(terminal: Terminal, stackHosts: StackHosts, data: HostData)
   const kept = await terminal.during(`erasing on ${host}`, () => stackHosts.erase(data));
   const except = kept.length === 0 ? "" : terminal.paint("yellow", `, except ${kept.join(", ")}`);
   terminal.print(`${host}: the data is erased${except}`);
+}
+
+/** Lists what a destroy may delete or erase. `hosts`: as `findStackData` has listed them. */
+async function confirmationOfDestroy(
+  stackHosts: StackHosts,
+  state: StackState,
+  hosts: readonly HostData[],
+): Promise<ConfirmedLosses> {
+  const { declared = [] } = state;
+  const leaving = declared.filter(({ retainOnDelete }) => !retainOnDelete);
+  const removals: ConfirmedLosses["removals"] = Object.fromEntries(
+    leaving.map(({ urn }) => [urn, {}]),
+  );
+  for (const { resource, onDelete } of destroyedVolumes(state)) {
+    removals[resource.urn] = { onDelete, image: await stackHosts.identifyImage(resource) };
+  }
+  const erasures: ConfirmedLosses["erasures"] = {};
+  for (const { machineId, erasedBy, listing, scope } of hosts) {
+    if (erasedBy !== "provider") continue;
+    erasures[machineId] = { identities: listing.identities, spared: [...(scope.spared ?? [])] };
+  }
+  return { removals, wipes: {}, erasures };
 }

@@ -26,7 +26,6 @@ import { JOINED_STATES } from "../stack/stackObserver";
 import { readRecordedState, withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
 import type { Terminal } from "../terminal/terminal";
 import { eraseReleasedVolume, findErasableVolume } from "./releasedVolume";
@@ -49,7 +48,7 @@ export async function purgeCommand(
   terminal: Terminal,
   names: readonly string[],
   { erase, confirm: confirmed, ...flags }: PurgeOptions,
-): Promise<ExitCode> {
+): Promise<void> {
   const missing = confirmed && names.find((name) => !confirmed.includes(name));
   if (missing !== undefined) {
     failUsage(`${missing} is not confirmed; nothing was removed`, `Pass --confirm ${missing}.`);
@@ -60,7 +59,6 @@ export async function purgeCommand(
       const own = { ...flags, ...(confirmed && { confirm: name }) };
       await (erase === true ? eraseVmData : purgeOne)(terminal, stackHosts, state, name, own);
     }
-    return EXIT.done;
   });
 }
 

@@ -4,7 +4,6 @@
  */
 import { PollAgain, poll } from "../../base/wait";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 import type { Forge } from "./api";
 import { openForge, giteaRunNumber } from "./environment";
@@ -23,10 +22,9 @@ export async function queue(
   terminal: Terminal,
   workflows: readonly string[],
   flags: QueueFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const run = giteaRunNumber(process.env);
   await awaitEarlierCiJobs(openForge(process.env, undefined, terminal), run, workflows, flags);
-  return EXIT.done;
 }
 
 /** Waits for the jobs that have started before this one, so two never wait for each other. */

@@ -5,8 +5,7 @@ import { list } from "../../contract/plural";
 import { BYTES_PER_MIB, formatRoundedSize } from "../../contract/sizes";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import { withStackHosts } from "../stack/state";
-import { EXIT, failUsage } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
+import { failUsage } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { loadImageArchive } from "./load";
@@ -18,7 +17,7 @@ export async function imagesLoadCommand(
   terminal: Terminal,
   files: readonly string[],
   flags: StackFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const sources = [...new Set(files)].map((file) => new ArchiveSource(file));
   return withStackHosts(terminal, flags, async (hosts, { prefix }) => {
     const logins = runningWorkers(terminal, hosts.pool, flags.stack).map(([name, member]) =>
@@ -30,7 +29,6 @@ export async function imagesLoadCommand(
         const load = () => loadImageArchive(source, stores);
         report(terminal, await terminal.during(() => progressText(source), load));
       }
-      return EXIT.done;
     } finally {
       await Promise.allSettled(logins.map(async (login) => (await login).close()));
     }

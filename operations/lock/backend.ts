@@ -19,8 +19,8 @@ import { PollAgain, poll, retry } from "../../base/wait";
 import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { runPulumiWithProgress } from "../plan/progress/engine";
 import type { EngineRun, RunSettings } from "../pulumi/engine";
-import { pulumiStdout, startPulumi } from "../pulumi/runner";
-import { exportCommand } from "../pulumi/stacks";
+import { startPulumi } from "../pulumi/runner";
+import { readBackendUrl, exportCommand } from "../pulumi/stacks";
 import type { TtyScreen } from "../terminal/display";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
@@ -35,11 +35,10 @@ const MISSING = /no stack named/;
 /** If runs lock a stack at the same moment, all of them may fail. */
 const PACE = { attempts: 6, pauseMs: () => randomInt(50, 800) };
 
-const withUrl = z.object({ url: z.string() });
 const project = z.object({
   name: z.string(),
   stackConfigDir: z.string().default("."),
-  backend: withUrl.optional().catch(undefined),
+  backend: z.object({ url: z.string() }).optional().catch(undefined),
 });
 const encryption = z.union([
   z.object({ secretsprovider: z.string() }).transform((one) => one.secretsprovider),
@@ -369,7 +368,7 @@ function contended(stack: string, stderr: string): PollAgain {
 async function loginOf(directory: string, ofProject: string | undefined) {
   const { PULUMI_BACKEND_URL: stated, PULUMI_CONFIG_PASSPHRASE_FILE: file } = process.env;
   const own = stated || ofProject;
-  const url = own ?? (await loggedInAt(directory));
+  const url = own ?? (await readBackendUrl(directory));
   // Only the login to a file backend can depend on the directory.
   const passed = own !== undefined || url.startsWith("file:") ? url : undefined;
   const env: NodeJS.ProcessEnv = {
@@ -380,9 +379,4 @@ async function loginOf(directory: string, ofProject: string | undefined) {
     ...(file && { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(directory, file) }),
   };
   return { url, env };
-}
-
-/** Asks Pulumi for the URL of its backend, if neither the environment nor the project names one. */
-async function loggedInAt(directory: string): Promise<string> {
-  return withUrl.parse(JSON.parse(await pulumiStdout({ directory }, ["whoami", "--json"]))).url;
 }

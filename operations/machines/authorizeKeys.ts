@@ -13,12 +13,11 @@ import { offeredPublicKeys } from "../../clients/ssh/ownKeys";
 import { ownCommand } from "../../contract/commands";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import { isResource } from "../pulumi/resources";
-import { withHostPool } from "../stack/hostPool";
 import { loadSiteModel, hostsConfig } from "../stack/site";
+import { withHostPool } from "../stack/stackHosts";
 import { readStackState } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, errorText, failUsage } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
@@ -37,7 +36,7 @@ type Vm = z.infer<typeof vmInputs> & { urn: string };
 
 const AUTHORIZED = "accepts the keys of ssh.operatorKeys now";
 
-export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): Promise<void> {
   const model = await loadSiteModel(terminal, flags);
   const vms = vmsOf(await readStackState(terminal, flags));
   // The state has the settings of the lost key.
@@ -66,7 +65,6 @@ export async function runAuthorizeKeys(terminal: Terminal, flags: StackFlags): P
     );
   }
   if (failures.size > 0) throw new CliError([...failures].join("\n"), EXIT.failed);
-  return EXIT.done;
 }
 
 function vmsOf({ resources }: StackState): Vm[] {

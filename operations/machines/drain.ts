@@ -4,7 +4,6 @@ import { ownCommand } from "../../contract/commands";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
@@ -13,7 +12,7 @@ type Drain = NonNullable<ReturnType<StackHosts["drainOf"]>>;
 const SLOW_DRAIN_MS = 10_000;
 
 /** Drains the nodes on a hypervisor. Refuses if the cluster cannot work without that host. */
-export function runDrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
+export function runDrain(terminal: Terminal, host: string, flags: StackFlags): Promise<void> {
   return onHost(terminal, host, flags, async (wanted, stackHosts) => {
     const [what] = wanted.refusals();
     if (what !== undefined) {
@@ -45,7 +44,7 @@ async function warnIfOff(terminal: Terminal, stackHosts: StackHosts, host: strin
   }
 }
 
-export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
+export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<void> {
   return onHost(terminal, host, flags, async (wanted) => {
     const names = await terminal.during(`undraining ${host}`, wanted.undrain);
     const said =
@@ -59,7 +58,7 @@ function onHost(
   host: string,
   flags: StackFlags,
   work: (wanted: Drain, stackHosts: StackHosts) => Promise<void>,
-): Promise<ExitCode> {
+): Promise<void> {
   return withStackHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
     await stackHosts.refusePendingMoves();
     const wanted = stackHosts.drainOf(host, (line) => terminal.note(`${host}: ${line}`));
@@ -69,6 +68,5 @@ function onHost(
       throw new CliError(`no member of a cluster runs on ${host}`, EXIT.usage, remedy);
     }
     await work(wanted, stackHosts);
-    return EXIT.done;
   });
 }

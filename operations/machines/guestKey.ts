@@ -12,11 +12,10 @@ import { stackSecrets, setStackSecret } from "../pulumi/config";
 import { pulumiStdout } from "../pulumi/runner";
 import { findVmHostKey } from "../stack/guestKeys";
 import type { ExistingVmHostKey } from "../stack/guestKeys";
-import { withHostPool } from "../stack/hostPool";
 import { loadSiteModel, hostsConfig } from "../stack/site";
+import { withHostPool } from "../stack/stackHosts";
 import { readStackState } from "../stack/state";
 import { CliError, EXIT, errorText } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
@@ -36,7 +35,7 @@ export async function guestKeyCommand(
   terminal: Terminal,
   names: readonly string[],
   flags: GuestKeyFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const model = await loadSiteModel(terminal, flags);
   const vms = [...new Set(names.map((name) => vmNamed(model.vms, name)))];
   const secrets = await stackSecrets(flags);
@@ -72,7 +71,6 @@ export async function guestKeyCommand(
   if (choices.some(({ isNew }) => isNew)) {
     terminal.note("Commit the stack's Pulumi.STACK.yaml: an up without it creates other keys.");
   }
-  return EXIT.done;
 }
 
 function vmNamed(vms: readonly VmModel[], name: string): VmModel {

@@ -12,7 +12,6 @@ import { withRevealedSecrets } from "../stack/stack";
 import { readRecordedState } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, errorText } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { keepOutOfGit } from "../terminal/gitIgnore";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
@@ -23,7 +22,7 @@ export async function kubeconfigCommand(
   terminal: Terminal,
   file: string,
   flags: StackFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const state = await readRecordedState(terminal, flags);
   const text = kubeconfigInState(state) ?? (await exportedKubeconfig(flags, state === undefined));
   refuseInvalid(text);
@@ -31,7 +30,6 @@ export async function kubeconfigCommand(
   terminal.note(`Stack: ${bareStackName(flags.stack)}`);
   await saveKubeconfig(terminal, path, text, flags.stack);
   terminal.print(`${path} is written. Use it: export KUBECONFIG=${shellWord(path)}`);
-  return EXIT.done;
 }
 
 /**

@@ -7,10 +7,9 @@ import { StringDecoder } from "node:string_decoder";
 import { hasReason } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { ownCommand } from "../../contract/commands";
-import { withHostPool } from "../stack/hostPool";
 import { findMachineByName } from "../stack/machines";
+import { withHostPool } from "../stack/stackHosts";
 import { CliError, EXIT } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
@@ -27,7 +26,7 @@ export async function logsCommand(
   terminal: Terminal,
   name: string,
   flags: LogsFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const { config, host, vm } = await findMachineByName(terminal, flags, name);
   if (vm === undefined) {
     const remedy = `For its journal, run: ${ownCommand(`ssh ${name} journalctl -b`)}`;
@@ -53,7 +52,6 @@ export async function logsCommand(
     } catch (error) {
       if (!hasReason(error, "cancelled")) throw error;
     }
-    return EXIT.done;
   });
 }
 

@@ -15,9 +15,9 @@ import { sshHostAlias, sshConfigFiles, writeSshFiles } from "../../clients/ssh/s
 import type { SshTarget } from "../../clients/ssh/sshConfig";
 import { ownCommand } from "../../contract/commands";
 import type { SshHop } from "../../contract/resources/config";
-import { withHostPool } from "../stack/hostPool";
 import { findMachineByName } from "../stack/machines";
 import type { VmLocation, MachineAccess } from "../stack/machines";
+import { withHostPool } from "../stack/stackHosts";
 import { CliError, EXIT } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
 import { installRemedy } from "../terminal/programs";

@@ -1,23 +1,17 @@
 /** The losses of a plan, to which its `up` is bound. Pure. */
-import { z } from "zod";
-import { planBasisSchema } from "../../contract/confirmation";
 import type { ConfirmedLosses, ConfirmedRemoval, PlanBasis } from "../../contract/confirmation";
-import { fromJson } from "../../contract/json";
+import { readNotices } from "../../contract/notices";
 import type { EngineStep } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
 import { isChangeStep, isDeletion, isRetainedStep, isWiped, valueText } from "./plan";
 
-const imageNotice = z.object({ kind: z.literal("image"), urn: z.string(), identity: z.string() });
-const basisNotice = planBasisSchema.extend({ kind: z.literal("basis") });
-
 /**
- * Lists what the plan deletes and wipes. `notices`: without redaction, because a secret that occurs
- * in a URN must not change that URN.
+ * Lists what the plan deletes and wipes. `text`: the notices without redaction, because a secret
+ * that occurs in a URN must not change that URN.
  */
-export function confirmationOfPlan(steps: readonly EngineStep[], notices: string): ConfirmedLosses {
-  const lines = notices.split("\n");
-  const found = lines.flatMap((line) => fromJson(imageNotice, line) ?? []);
-  const images = new Map(found.map(({ urn, identity }) => [urn, identity]));
+export function confirmationOfPlan(steps: readonly EngineStep[], text: string): ConfirmedLosses {
+  const notices = readNotices(text);
+  const images = new Map(notices("image").map(({ urn, identity }) => [urn, identity]));
   const removals = steps
     .filter((step) => isDeletion(step) && !isRetainedStep(step))
     .map((step) => [step.urn, removalOfStep(step, images.get(step.urn))] as const);
@@ -27,7 +21,7 @@ export function confirmationOfPlan(steps: readonly EngineStep[], notices: string
         isResource(step, "Volume") && isChangeStep(step) && !isDeletion(step) && isWiped(step),
     )
     .map(({ urn, after }) => [urn, valueText(after?.inputs.wipe)] as const);
-  const parts = lines.flatMap((line) => fromJson(basisNotice, line) ?? []);
+  const parts = notices("basis");
   return {
     removals: Object.fromEntries(removals),
     wipes: Object.fromEntries(wipes),

@@ -2,6 +2,9 @@
 import { joinPropertyPath } from "../../base/diff";
 import { isListReordered, pairListItems, mergeReplacements } from "../../base/lists";
 import { pairedFields } from "../../base/pairedFields";
+import { siteKeyForProperty } from "../../contract/changes/siteWords";
+import type { EngineStep } from "../pulumi/events";
+import { ownResourceType } from "../pulumi/resources";
 import { fieldAt, canonicalJson, isEngineValueMap } from "../pulumi/values";
 import type { LogValue } from "../pulumi/values";
 
@@ -58,4 +61,10 @@ function identifies(field: string, items: readonly LogValue[]): boolean {
     .map((item) => fieldAt(item, field))
     .filter((name) => typeof name === "string");
   return new Set(names).size === items.length;
+}
+
+/** The field `siteKey` of a path. Empty if the site has no other word for it. */
+export function siteKeyField(step: EngineStep, path: string, named = path): { siteKey?: string } {
+  const siteKey = siteKeyForProperty(ownResourceType(step) ?? "", named);
+  return siteKey === path ? {} : { siteKey };
 }

@@ -1,6 +1,7 @@
 /** Drift: what differs from the recorded state, apart from what the change intends. Pure. */
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
+import { shortList } from "../../contract/plural";
 import type { ResourceType } from "../../contract/resources";
 import { RESOURCE_DECLARATIONS } from "../../contract/resources/declarations";
 import type { State as VmState } from "../../contract/resources/microVm";
@@ -9,10 +10,12 @@ import { isResource, ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
 import { HiddenSecret, fieldAt, splitPropertyPath } from "../pulumi/values";
 import type { EngineValueMap } from "../pulumi/values";
-import { diffPropertyValues } from "./differences";
-import type { Drift } from "./model";
+import { MAX_FINDING_NAMES, asFault, isFaultFinding } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
+import { DRIFT_REMEDY } from "../status/findings/resources";
+import { diffPropertyValues, siteKeyField } from "./differences";
+import type { PreviewModel, Drift } from "./model";
 import { isChangeStep, valueText, changedStepValues } from "./plan";
-import { siteKeyField } from "./siteKeys";
 
 /**
  * Lists what has changed outside of Pulumi, from the refresh and from the planned repairs.
@@ -200,4 +203,17 @@ function ofStep(step: EngineStep, isRepaired: boolean): Found[] {
       const key = siteKeyField(step, path);
       return { resource: urnLabel(step.urn), path, ...key, recorded, observed, isRepaired };
     });
+}
+
+/** A whole plan knows the drift better: it also reads other packages, and compares all outputs. */
+export function listFaultsWithDrift(
+  findings: readonly StackFinding[],
+  { drift, isWhole }: Pick<PreviewModel, "drift" | "isWhole">,
+): StackFinding[] {
+  const faults = findings.filter(isFaultFinding);
+  if (drift.length === 0) return faults;
+  const resources = [...new Set(drift.map(({ resource }) => resource))];
+  const what = `Not as recorded: ${shortList(MAX_FINDING_NAMES, resources)}`;
+  const others = faults.filter(({ topic }) => !isWhole || topic !== "drift");
+  return [...others, asFault("drift", "drift", what, DRIFT_REMEDY)];
 }

@@ -9,7 +9,8 @@ import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
-import type { FluxLoss, FluxNotice } from "../../contract/fluxPlan";
+import type { FluxLoss } from "../../contract/fluxPlan";
+import type { Notice } from "../../contract/notices";
 import type { ResourceType } from "../../contract/resources";
 import type { EngineStep } from "../pulumi/events";
 import { ownResourceType } from "../pulumi/resources";
@@ -42,7 +43,7 @@ export interface PlanHash {
   entries: Record<string, string>;
 }
 
-export function planHash(steps: readonly EngineStep[], flux: readonly FluxNotice[]): PlanHash {
+export function planHash(steps: readonly EngineStep[], flux: readonly Notice<"flux">[]): PlanHash {
   const lines = steps
     .flatMap((step) => {
       const what = whatHappens(step);
@@ -62,7 +63,7 @@ export function planHash(steps: readonly EngineStep[], flux: readonly FluxNotice
  * after the review, or whose volume would no longer stay. With another Git server, the merge causes
  * the deletion, which may be over before `apply` runs.
  */
-function lossesOf({ urn, isPushed, losses, released = [] }: FluxNotice): [string, string][] {
+function lossesOf({ urn, isPushed, losses, released = [] }: Notice<"flux">): [string, string][] {
   const part = (verb: string, all: readonly FluxLoss[]): string[] =>
     all.length === 0 ? [] : [`${verb} ${canonicalJson(all.map(({ object }) => object).sort())}`];
   const parts = [...part("loses", losses), ...part("releases", released)];

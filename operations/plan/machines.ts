@@ -5,8 +5,8 @@ import { vmHostAndSizeText } from "../../contract/sizes";
 import type { PulumiLog, EngineStep } from "../pulumi/events";
 import { isResource, ownResourceType } from "../pulumi/resources";
 import type { ResourceProperty } from "../pulumi/resources";
-import { summarizeError } from "../pulumi/summary";
 import { fieldAt } from "../pulumi/values";
+import { summarizeError } from "../terminal/escape";
 import type { PlannedMachine, MachineEffect } from "./model";
 import type { RunNotices } from "./notices";
 import {

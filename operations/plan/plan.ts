@@ -16,9 +16,8 @@ import {
   isEngineValueMap,
 } from "../pulumi/values";
 import type { LogValue, EngineValueMap } from "../pulumi/values";
-import { diffPropertyValues } from "./differences";
+import { diffPropertyValues, siteKeyField } from "./differences";
 import type { ResourceChange, ChangedPath, ResourceCounts, Deletion, VolumeChange } from "./model";
-import { siteKeyField } from "./siteKeys";
 
 /** Operations that change nothing. `discard` forgets an object that an earlier run has read. */
 export const NO_CHANGE_OPS: readonly string[] = ["same", "read", "discard"];

@@ -3,11 +3,10 @@ import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand, withoutCommandMarks } from "../../contract/commands";
-import type { FluxNotice } from "../../contract/fluxPlan";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
-import type { FailureNotice } from "../../contract/notices";
+import type { Notice } from "../../contract/notices";
 import { plain as withoutColors } from "../pulumi/events";
 import type { EngineDiagnostic, PulumiLog } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
@@ -64,7 +63,7 @@ const EXISTING_OBJECT_REMEDY =
 /** `key` is the same for errors with the same cause. */
 function problemOf(
   { urn, text }: EngineDiagnostic,
-  failures: readonly FailureNotice[],
+  failures: readonly Notice<"failure">[],
 ): { key: string; problem: PlanProblem } {
   const plain = { resource: urnLabel(urn), text: stripErrorCount(text), remedy: "", others: 0 };
   if (OF_CHECK.test(text)) {
@@ -94,9 +93,9 @@ function problemOf(
  */
 export function blockingHosts(
   problems: readonly PlanProblem[],
-  failures: readonly FailureNotice[],
+  failures: readonly Notice<"failure">[],
 ): string[] {
-  const blocks = ({ cause, host, what }: FailureNotice): boolean =>
+  const blocks = ({ cause, host, what }: Notice<"failure">): boolean =>
     cause === "unreachable" &&
     problems.some(({ resource, text }) => resource === `Hypervisor ${host}` && text === what);
   return [...new Set(failures.filter(blocks).map(({ host }) => host))].sort();
@@ -104,7 +103,8 @@ export function blockingHosts(
 
 const SUBJECT = /^(Hypervisor|K0sCluster) /;
 
-export const isReadFailure = ({ cause }: FailureNotice): boolean => UNREAD_CAUSES.includes(cause);
+export const isReadFailure = ({ cause }: Notice<"failure">): boolean =>
+  UNREAD_CAUSES.includes(cause);
 
 /** The engine's warning about a resource that the refresh could not read. */
 const NOT_READ = "Refreshed resource is in an unhealthy state";
@@ -122,7 +122,7 @@ const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
     .some(({ before, after }) => [before, after].some((one) => one?.inputs.stopped === true));
 
 /** The plan as the program logs it, and as older releases did. */
-function loggedLines(notice: FluxNotice): string[] {
+function loggedLines(notice: Notice<"flux">): string[] {
   const { stack } = parseUrn(notice.urn);
   return fluxPlanLines(notice).flatMap((line) => [
     addTargetToCommands(line, { stack }),

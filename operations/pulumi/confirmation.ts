@@ -1,10 +1,9 @@
 /** Hands a confirmation to a run of Pulumi, and reads its refusal: contract/confirmation.ts. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { z } from "zod";
 import { CONFIRMATION_FILE_ENV } from "../../contract/confirmation";
 import type { ConfirmedLosses } from "../../contract/confirmation";
-import { fromJson } from "../../contract/json";
+import { readNotices } from "../../contract/notices";
 
 /** Writes the confirmation into a private directory. Returns the variable that names the file. */
 export function writeLossConfirmation(
@@ -16,8 +15,6 @@ export function writeLossConfirmation(
   return { [CONFIRMATION_FILE_ENV]: file };
 }
 
-const refusal = z.object({ kind: z.literal("failure"), cause: z.literal("unconfirmed") });
-
 /** Whether the notices of a run say that it has refused a loss that was not confirmed. */
 export const hasUnconfirmedLoss = (notices: string): boolean =>
-  notices.split("\n").some((line) => fromJson(refusal, line) !== undefined);
+  readNotices(notices)("failure").some(({ cause }) => cause === "unconfirmed");

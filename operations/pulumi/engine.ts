@@ -4,13 +4,15 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ADVICE_FILE_ENV } from "../../base/adviceFile";
+import { tryReadFile } from "../../base/files";
 import { sweepPrivateDirectories, withPrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
+import { pause } from "../../base/wait";
 import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../contract/copies";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
-import { DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
+import { readNotices, DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
 import { CLAIMS_PENDING_ENV, LOCK_HOLDER_ENV, MACHINES_ONLY_ENV } from "../../contract/recovery";
 import { followAdviceFile } from "../terminal/advice";
 import { forwardSignals } from "../terminal/interrupt";
@@ -20,7 +22,6 @@ import { optionsForCommand } from "./options";
 import { withoutEngineProxy } from "./proxy";
 import { startPulumi } from "./runner";
 import type { PulumiOptions } from "./runner";
-import { watchUnreachableHosts } from "./silences";
 
 /** What a command tells the program and the provider. They read it from their environment. */
 export interface RunSettings {
@@ -178,4 +179,27 @@ function copyOutput({ stdout, stderr }: ChildProcess, display: "own output" | "l
   const target = display === "log" ? process.stderr : process.stdout;
   stdout?.on("data", (text: string) => target.write(text));
   if (display === "own output") stderr?.on("data", (text: string) => process.stderr.write(text));
+}
+
+const LOOK_MS = 500;
+
+/** Reports each such host in the file of notices once, until Pulumi has finished. */
+async function watchUnreachableHosts(
+  file: string,
+  finished: Promise<unknown>,
+  report: (host: string, what: string) => void,
+): Promise<void> {
+  const ended = new AbortController();
+  const end = (): void => ended.abort();
+  finished.then(end, end);
+  const reported = new Set<string>();
+  do {
+    await pause(LOOK_MS, ended.signal);
+    const lines = (tryReadFile(file) ?? "").split("\n");
+    const notices = lines.filter((line) => line.includes('"silence"'));
+    for (const { host, what } of readNotices(notices.join("\n"))("silence")) {
+      if (!reported.has(host)) report(host, what);
+      reported.add(host);
+    }
+  } while (!ended.signal.aborted);
 }

@@ -14,9 +14,8 @@ import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import { STACK_LOCK_REMEDY } from "./access";
 import { readProjectName } from "./config";
-import { tryPulumi } from "./runner";
+import { readBackendUrl } from "./stacks";
 
-const loginSchema = z.object({ url: z.string() });
 const lockSchema = z.object({ pid: z.number(), username: z.string(), hostname: z.string() });
 
 /** `me@desk (pid 7)`. Undefined without a lock, and if the backend does not show it. */
@@ -40,8 +39,7 @@ async function findLockDirectory({ directory, stack }: StackFlags): Promise<stri
   const project = unlessThrown(() => readProjectName(directory));
   if (project === undefined) return undefined;
   const url =
-    process.env["PULUMI_BACKEND_URL"] ||
-    fromJson(loginSchema, (await tryPulumi({ directory }, ["whoami", "--json"])) ?? "")?.url;
+    process.env["PULUMI_BACKEND_URL"] || (await readBackendUrl(directory).catch(() => undefined));
   const path = /^file:\/\/([^?]*)/.exec(url ?? "")?.[1]?.replace(/^~/, () => homedir());
   if (path === undefined) return undefined;
   return resolve(directory, path, ".pulumi/locks/organization", project, bareStackName(stack));

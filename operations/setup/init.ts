@@ -13,7 +13,6 @@ import { tryPulumi } from "../pulumi/runner";
 import { readSelectedStack } from "../pulumi/selection";
 import { withCliTarget, setAdviceTarget } from "../terminal/advice";
 import { CliError, EXIT } from "../terminal/errors";
-import type { ExitCode } from "../terminal/errors";
 import { savedPassphraseFile } from "../terminal/passphrase";
 import { askYesNo } from "../terminal/question";
 import type { Terminal } from "../terminal/terminal";
@@ -54,7 +53,7 @@ export async function initCommand(
   terminal: Terminal,
   destinations: readonly string[],
   flags: InitFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const request = resolveInitRequest(destinations, flags);
   const { site, project, stack } = request;
   setAdviceTarget(request);
@@ -89,7 +88,6 @@ export async function initCommand(
       model = await write(terminal, draft, request, { keys, scratch });
     }
     await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps });
-    return EXIT.done;
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }

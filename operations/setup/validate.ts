@@ -19,10 +19,9 @@ import { checkGitTree } from "../stack/tree";
 import { checkSiteTypes, warnOfSiteTypes } from "../stack/typeCheck/issues";
 import { CliError, EXIT, errorText, isFindingError, messageWithRemedy } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
-import { printJson } from "../terminal/json";
-import type { JsonFlag } from "../terminal/json";
 import type { StackPlace, StackFlags } from "../terminal/target";
-import type { Terminal } from "../terminal/terminal";
+import { printJson } from "../terminal/terminal";
+import type { JsonFlag, Terminal } from "../terminal/terminal";
 import { outdatedWorkflowWarnings } from "./workflows/installed";
 
 export interface ValidateFlags extends StackPlace, JsonFlag {

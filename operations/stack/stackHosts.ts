@@ -5,7 +5,9 @@ import type { StackName } from "../../base/urn";
 import { within } from "../../base/wait";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ownCommand } from "../../contract/commands";
+import type { ProviderConfig } from "../../contract/resources/config";
 import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
+import { HostPool } from "../../provider/lifecycle/pool";
 import { RESOURCES_BY_TOKEN } from "../../provider/resources";
 import {
   eraseCopy,
@@ -153,5 +155,18 @@ export async function withOpenHosts<T>(
   } finally {
     await hosts.pool.clusterLock.release();
     hosts.close();
+  }
+}
+
+/** Runs the work with connections to the hosts, and closes them. */
+export async function withHostPool<T>(
+  config: ProviderConfig,
+  work: (pool: HostPool) => Promise<T>,
+): Promise<T> {
+  const pool = new HostPool(config);
+  try {
+    return await work(pool);
+  } finally {
+    pool.close();
   }
 }

@@ -18,7 +18,7 @@ import type { L2AnnouncementPolicy, LoadBalancerIpPool } from "../../clients/kub
 import { listLoadBalancers } from "../../clients/kube/services";
 import type { LoadBalancerService } from "../../clients/kube/services";
 import type { FaultAndRemedy } from "../../contract/faults";
-import type { FailureNotice } from "../../contract/notices";
+import type { Notice } from "../../contract/notices";
 import { inputs as hypervisorInputs } from "../../contract/resources/hypervisor";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
@@ -36,7 +36,6 @@ import type { AppsStatus } from "../../provider/survey/apps";
 import { listImageFileSystems } from "../../provider/survey/data";
 import type { ImageFileSystem } from "../../provider/survey/data";
 import { isResource, selectResources, viewResource } from "../pulumi/resources";
-import { withoutMovedVms } from "./movedOrphans";
 import { hostOrphans } from "./orphans";
 import type { Orphan } from "./orphans";
 import { observeRetention } from "./releasedVolumes";
@@ -112,7 +111,7 @@ export const NO_SERVICE_DATA: ServiceObservations = {
 /** Holds the connections to the hosts. Close it afterwards. */
 export class StackObserver {
   readonly pool: HostPool;
-  private readonly failures = new Map<string, FailureNotice>();
+  private readonly failures = new Map<string, Notice<"failure">>();
   private readonly warnings = new Map<string, string[]>();
   private readonly faults = new Set<string>();
   private readonly images = new Map<string, string>();
@@ -356,3 +355,23 @@ const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus |
       (condition === "ok" || condition === "drifted") &&
       JOINED_STATES.some((status) => status === observed?.status),
   );
+
+/** Drops what the state has on another host, unless the hosts confirm that it is there. */
+export async function withoutMovedVms(
+  context: Context,
+  orphans: readonly Orphan[],
+  resources: readonly StackResource[],
+): Promise<Orphan[]> {
+  const { pool } = context;
+  const isLeftOver = async ({ host, name, urn, outdatedCopyOf }: Orphan): Promise<boolean> => {
+    const recorded = resources.find((one) => one.urn === urn)?.inputs.host;
+    if (typeof recorded !== "string" || outdatedCopyOf !== undefined) return true;
+    if (pool.closed(recorded) !== undefined) return false;
+    const [vm = ""] = name.split(".");
+    // A host that cannot be read has its own line in the report.
+    const place = await locateVm(pool, context, vm, recorded, [host]).catch(() => undefined);
+    return place !== undefined && place.host !== host;
+  };
+  const verdicts = await Promise.all(orphans.map(isLeftOver));
+  return orphans.filter((_, index) => verdicts[index]);
+}

@@ -1,5 +1,4 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
-import { z } from "zod";
 import type { ProviderConfig } from "../../base/configSchema";
 import { urnStackPrefix } from "../../base/urn";
 import { WIRE_SIG_KEY, SecretValue, toPropertyMap, toWireValue } from "../../base/wire";
@@ -7,52 +6,20 @@ import type { WireValue, WireMap } from "../../base/wire";
 import { clusterJson } from "../../components/providerInputs";
 import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { readUrnPrefix } from "../pulumi/config";
-import { exportState } from "../pulumi/stacks";
+import { parseDeployment, exportState } from "../pulumi/stacks";
+import type { ExportedResource } from "../pulumi/stacks";
 import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import type { DeclaredResource } from "./hostLoss/layout";
 import { loadSiteModel, hostsConfig } from "./site";
 import type { Stack } from "./stack";
 import { withOpenHosts, StackHosts } from "./stackHosts";
 
 const PROVIDER = "pulumi:providers:microvm";
 
-const properties = z.record(z.string(), z.unknown()).default({});
-const schema = z.object({
-  deployment: z.object({
-    resources: z
-      .array(
-        z.object({
-          urn: z.string(),
-          type: z.string(),
-          id: z.string().default(""),
-          /** Replaced, and not removed yet. */
-          delete: z.boolean().default(false),
-          protect: z.boolean().default(false),
-          retainOnDelete: z.boolean().default(false),
-          customTimeouts: z.object({ update: z.number().optional() }).nullish(),
-          created: z.string().optional(),
-          inputs: properties,
-          outputs: properties,
-        }),
-      )
-      .nullish(),
-    pending_operations: z.array(z.object({ type: z.string().optional() })).nullish(),
-  }),
-});
-
 export interface StackState extends Stack {
   /** The resources of all packages. Absent if the state has no site. */
-  declared?: (DeclaredResource & {
-    type: string;
-    protect: boolean;
-    retainOnDelete: boolean;
-    /** RFC 3339. */
-    created?: string | undefined;
-    /** Also of components and of other packages, so a caller parses what it needs. */
-    outputs?: object;
-  })[];
+  declared?: ExportedResource[];
   /** The engine has begun an update or a deletion, and has not recorded its end. */
   isBeingUpdated?: boolean;
 }
@@ -99,8 +66,7 @@ async function stateOfSite(
 
 /** Parses the output of `pulumi stack export`. Undefined if the state has no provider. */
 export function parseStackExport(text: string): StackState | undefined {
-  const { deployment } = schema.parse(JSON.parse(text));
-  const resources = deployment.resources ?? [];
+  const { resources, pending } = parseDeployment(text);
   const providers = resources.filter(({ type }) => type === PROVIDER);
   const [provider] = providers;
   if (provider === undefined) return undefined;
@@ -115,7 +81,7 @@ export function parseStackExport(text: string): StackState | undefined {
     declared: resources.filter((one) => !one.delete),
     prefix: urnStackPrefix(provider.urn),
     // An interrupted creation stays in this list, also after a later `up`.
-    isBeingUpdated: deployment.pending_operations?.some(({ type }) => type !== "creating") ?? false,
+    isBeingUpdated: pending.some(({ type }) => type !== "creating"),
   };
 }
 

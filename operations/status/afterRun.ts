@@ -1,7 +1,7 @@
 /** Observes what the last lines of `up` need: the data of the stack, and the faults that remain. */
 import { collectFailedReads } from "../../base/partialReads";
 import type { FailedRead } from "../../base/partialReads";
-import type { FaultNotice } from "../../contract/notices";
+import type { Notice } from "../../contract/notices";
 import { surveyResourceData } from "../../provider/survey/data";
 import type { DataSurvey } from "../../provider/survey/data";
 import { ownResourceType } from "../pulumi/resources";
@@ -15,7 +15,7 @@ import type { ObservedStack } from "./findings/observedStack";
 import { readClusterBackupDuty } from "./observe";
 
 export interface RunObservations {
-  faults: readonly Pick<FaultNotice, "urn" | "text">[];
+  faults: readonly Pick<Notice<"fault">, "urn" | "text">[];
   surveys: readonly DataSurvey[];
   failedReads?: FailedRead[];
 }

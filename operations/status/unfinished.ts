@@ -6,7 +6,7 @@ import type { FaultAndRemedy } from "../../contract/faults";
 import { legacySiteFileDigest, siteFileDigest } from "../../site/load";
 import { STACK_LOCK_REMEDY } from "../pulumi/access";
 import { findStackLockHolder } from "../pulumi/stackLock";
-import { readLastRun } from "../stack/lastRun";
+import { readLastRun } from "../pulumi/stacks";
 import { readSiteModel, siteFile } from "../stack/site";
 import type { StackState } from "../stack/state";
 import { errorText } from "../terminal/errors";

@@ -69,3 +69,15 @@ export const warningText = (warning: string): string =>
     .split("\n")
     .map((line) => safeLine(line.trim(), MAX_WARNING_LINE))
     .join("\n  ");
+
+/**
+ * Returns the first line, which says what failed. If it ends with a colon, it adds the causes from
+ * the next lines, without their remedies. Another section shows those.
+ */
+export function summarizeError(text: string): string {
+  const lines = text.split("\n").map((line) => line.trim());
+  const [first = "", ...more] = lines.filter((line) => line !== "");
+  if (!first.endsWith(":")) return first;
+  const causes = more.map((line) => line.replace(/^- /, "").replace(/\. Remedy: .*$/, ""));
+  return `${first} ${causes.join("; ")}`.trim();
+}

@@ -2,9 +2,8 @@
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { findProgram } from "../../base/programs";
+import type { FaultAndRemedy } from "../../contract/faults";
 import type { SiteModel } from "../../site/model";
-import { localFinding } from "./doctorFinding";
-import type { DoctorFinding } from "./doctorFinding";
 
 /**
  * nixpkgs has only older versions. The installer includes the language host for Node. Without the
@@ -62,3 +61,15 @@ export function checkOptionalPrograms({ cluster, gitOps }: SiteModel): DoctorFin
     ...(hasTree ? checkOnPath("flux", "fluxcd", "it writes the manifests of Flux") : []),
   ];
 }
+
+/** Something that is missing or wrong. */
+export interface DoctorFinding extends FaultAndRemedy {
+  /** `this machine`, or the name of a host. */
+  where: string;
+}
+
+export const localFinding = (what: string, remedy: string): DoctorFinding => ({
+  where: "this machine",
+  what,
+  remedy,
+});

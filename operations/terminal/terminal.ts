@@ -2,7 +2,7 @@
 import { styleText } from "node:util";
 import { printableLines } from "../../base/printable";
 import { withoutCommandMarks } from "../../contract/commands";
-import { withCliTarget } from "./advice";
+import { addStackToCommands, withCliTarget } from "./advice";
 import { fitLine } from "./display";
 import type { TtyScreen } from "./display";
 import { isJsonOutput } from "./wrap";
@@ -82,3 +82,14 @@ export const silentTerminal = (terminal: Terminal): Terminal => ({
   note: () => undefined,
   during: (_, work) => work(),
 });
+
+export interface JsonFlag {
+  json?: boolean;
+}
+
+/** Prints one value. The commands in a `remedy` get the stack, and other strings stay. */
+export function printJson(terminal: Terminal, result: object, indent = 2): void {
+  const withStack = (key: string, value: unknown): unknown =>
+    key === "remedy" && typeof value === "string" ? addStackToCommands(value) : value;
+  terminal.print(JSON.stringify(result, withStack, indent));
+}

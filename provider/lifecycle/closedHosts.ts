@@ -3,16 +3,16 @@
  * true` for them. Their resources keep the recorded state. Only the resources of a forgotten host
  * can be deleted, and only from the state.
  */
-import { parseUrn } from "../../base/urn";
-import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
-import type { PlanNotice } from "../../contract/notices";
-import { ProviderError, hasReason } from "../../base/errors";
-import { goneHostRemedy } from "../../base/remedies";
-import type { ErrorReason } from "../../base/errors";
-import { ReportedElsewhere } from "../../clients/host/failures";
 import type { ClosedHostReason, ProviderConfig } from "../../base/configSchema";
-import type { Context } from "./resource";
+import { ProviderError, hasReason } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
+import { goneHostRemedy } from "../../base/remedies";
+import { parseUrn } from "../../base/urn";
 import type { WireMap } from "../../base/wire";
+import { ReportedElsewhere } from "../../clients/host/failures";
+import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
+import type { Notice } from "../../contract/notices";
+import type { Context } from "./resource";
 
 const leftOutHosts = (): string[] => (process.env[LEFT_OUT_HOSTS_ENV] ?? "").split(",");
 
@@ -62,7 +62,7 @@ export function refuseIfClosed(context: Context, inputs: WireMap, verb: string):
 }
 
 /** The notice which shows reviewers that a change is planned but not made. */
-export function skippedChangeNotice(context: Context, inputs: WireMap): PlanNotice {
+export function skippedChangeNotice(context: Context, inputs: WireMap): Notice<"plan"> {
   const reason = `${hostOf(inputs) ?? ""} is ${closed(context, inputs) ?? "open"}`;
   return { kind: "plan", urn: context.urn, effect: "nothing", reason, packages: [] };
 }

@@ -4,7 +4,7 @@ import { vmHostName } from "../../base/clusterConfig";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { parsePod } from "../../clients/kube/objects";
 import type { KubeLabels } from "../../clients/kube/objects";
-import { allowsNode } from "../../clients/kube/volumes";
+import { mountedClaims, allowsNode } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { getOrCreate } from "../../contract/collections";
 import type { ServiceOutage } from "../../contract/notices";
@@ -23,12 +23,7 @@ const placedPod = z.object({
   metadata: z.object({
     ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
   }),
-  spec: z.object({
-    nodeName: z.string().default(""),
-    volumes: z
-      .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-      .default([]),
-  }),
+  spec: z.object({ nodeName: z.string().default("") }),
 });
 
 /** The cluster's own services. They would push the user's apps out of a short list. */
@@ -83,11 +78,11 @@ function whyUnmovable(
   { volumes, nodes }: PodPlacement,
 ): string | undefined {
   if (targets.length === 0) return "no other worker";
-  const claims = placedPod.parse(pod).spec.volumes.map((one) => one.persistentVolumeClaim);
+  const claims = mountedClaims(pod);
   const isOwn = ({ spec: { claimRef }, status }: PersistentVolume): boolean =>
     status.phase === "Bound" &&
     claimRef.namespace === pod.metadata.namespace &&
-    claims.some((claim) => claim?.claimName === claimRef.name);
+    claims.includes(claimRef.name);
   const affinities = volumes.filter(isOwn).flatMap(({ spec }) => spec.nodeAffinity ?? []);
   const reachesVolumes = (node: string): boolean =>
     affinities.every((affinity) => allowsNode(affinity, nodes.get(node)?.labels ?? {}));

@@ -1,5 +1,4 @@
 /** Reads the apps of a cluster and their data, for `status`, `drift` and `up`. */
-import { z } from "zod";
 import { collectFailedReads } from "../../base/partialReads";
 import type { FailedRead } from "../../base/partialReads";
 import { within } from "../../base/wait";
@@ -17,12 +16,17 @@ import { observeClaimBackups } from "../../clients/k8up/health";
 import type { ClaimBackups } from "../../clients/k8up/health";
 import { ONE_PAGE } from "../../clients/kube/objectClient";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { isVolumeReleased, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import {
+  mountedClaims,
+  isVolumeReleased,
+  listPersistentVolumes,
+  pvcTitle,
+} from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
-import { findStrayDirectories } from "./directories";
 import type { Context } from "../lifecycle/resource";
 import { pendingMemberMoves } from "../resources/member/view";
 import { openWorkerDisks } from "../resources/member/workerDisks";
+import { findStrayDirectories } from "./directories";
 
 export interface AppsStatus {
   unready: UnreadyWorkload[];
@@ -150,20 +154,11 @@ async function findLostReleasedVolumes(
   return released.filter(isLost).map(({ metadata }) => metadata.name);
 }
 
-const withClaims = z.object({
-  volumes: z
-    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-    .default([]),
-});
-
 /** The claims of pending pods. A pod stays pending if the directory of its volume is missing. */
 async function listAwaitedClaims(objects: ObjectApi): Promise<Set<string>> {
   const query = { ...ONE_PAGE, fieldSelector: "status.phase=Pending" };
-  const claims = (await objects.list("/api/v1/pods", query)).flatMap(({ metadata, spec }) =>
-    withClaims
-      .parse(spec)
-      .volumes.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? [])
-      .map((name) => `${metadata.namespace}/${name}`),
+  const claims = (await objects.list("/api/v1/pods", query)).flatMap((pod) =>
+    mountedClaims(pod).map((name) => `${pod.metadata.namespace}/${name}`),
   );
   return new Set(claims);
 }

@@ -45,13 +45,10 @@ test("the product has no import circles", () => {
   expect(circlesOf(FOLDERS.flatMap(filesIn), importsOf)).toEqual([]);
 });
 
-test.each([["gitops/releases", /^gitops\/(?!releases\/|tree\/)/]])(
-  "%s does not import the folders that build on it",
-  (folder, above) => {
-    const imported = filesIn(folder).flatMap(importsOf);
-    expect(imported.filter((file) => above.test(file))).toEqual([]);
-  },
-);
+test("gitops/releases does not import the folders that build on it", () => {
+  const imported = filesIn("gitops/releases").flatMap(importsOf);
+  expect(imported.filter((file) => /^gitops\/(?!releases\/|tree\/)/.test(file))).toEqual([]);
+});
 
 test("the check finds a circle that an import of a type closes", () => {
   const [wait, limit] = ["base/wait.ts", "base/limit.ts"];

@@ -7,7 +7,7 @@ import { MODULE_COPY_FOLDER, hostLines } from "../../../operations/setup/init/ni
 import { ownFlakeFiles, type RepoFiles } from "../../../operations/setup/init/pin";
 import { planFromProposal } from "../../../operations/setup/init/plan";
 import { cluster, buildSiteProposal } from "../../../operations/setup/init/proposal";
-import { nixString } from "../../../operations/setup/init/quote";
+import { nixString } from "../../../operations/setup/init/nixText";
 import { writeMissingFiles } from "../../../operations/setup/init/repository";
 import { siteFilesForNix } from "../../../site/siteJson";
 import { checkout } from "../../paths";

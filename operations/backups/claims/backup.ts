@@ -13,7 +13,12 @@ import {
 import type { BackupSchedule } from "../../../clients/k8up/objects";
 import { ifNotFound } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
-import { listVolumeClaims, patchObject, pvcApiPath } from "../../../clients/kube/volumes";
+import {
+  listVolumeClaims,
+  patchObject,
+  pvcApiPath,
+  mountedClaims,
+} from "../../../clients/kube/volumes";
 import { mainCauseOfObject } from "../../../clients/readiness/reasons";
 import { list, plural } from "../../../contract/plural";
 import {
@@ -21,7 +26,6 @@ import {
   hasPodEnded,
   listK8upPods,
   listWarningEvents,
-  mountedClaims,
   podApiPath,
   readPodLog,
   readPodProgress,

@@ -5,10 +5,15 @@ import { goneHostRemedy } from "../../../base/remedies";
 import { K8UP_JOB } from "../../../clients/k8up/objects";
 import { isConditionTrue, statusConditions } from "../../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
-import { allowsNode, listPersistentVolumes, pvcTitle } from "../../../clients/kube/volumes";
+import {
+  allowsNode,
+  listPersistentVolumes,
+  pvcTitle,
+  mountedClaims,
+} from "../../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../../contract/claimBackups";
-import { mountedClaims, podsApiPath } from "./pods";
+import { podsApiPath } from "./pods";
 
 const podSpec = z.looseObject({
   nodeName: z.string().optional(),

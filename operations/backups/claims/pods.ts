@@ -33,16 +33,6 @@ export const podApiPath = ({
 export const listK8upPods = (objects: KubeRestClient, namespace: string): Promise<KubeObject[]> =>
   objects.list(podsApiPath(namespace), { labelSelector: K8UP_JOB });
 
-const withClaims = z.object({
-  volumes: z
-    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-    .default([]),
-});
-
-/** The names of the claims that a pod or its template mounts. */
-export const mountedClaims = ({ spec }: { spec?: unknown }): string[] =>
-  withClaims.parse(spec).volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
-
 const status = z.object({
   phase: z.string().default("Pending"),
   containerStatuses: z

@@ -7,7 +7,6 @@ import { isVolumeDataGone } from "../../../provider/survey/apps";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT } from "../../terminal/errors";
-import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
@@ -26,7 +25,7 @@ export function reattachCommand(
   terminal: Terminal,
   name: string,
   flags: ReattachFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   return withStackCluster(terminal, flags, async ({ context }) => {
     const { stack } = parseUrn(context.urn);
     const question = `Restart them in the stack ${stack}?`;
@@ -45,7 +44,6 @@ export function reattachCommand(
         : reattachVolume(api, context, request);
     });
     terminal.print(resultText(stack, done));
-    return EXIT.done;
   });
 }
 

@@ -23,6 +23,7 @@ import { isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
+  mountedClaims,
   pvcApiPath,
   pvcTitle,
   claimsApiPath,
@@ -138,12 +139,7 @@ const podSchema = z.object({
       .array(z.object({ uid: z.string(), controller: z.boolean().optional() }))
       .default([]),
   }),
-  spec: z.object({
-    nodeName: z.string().optional(),
-    volumes: z
-      .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-      .default([]),
-  }),
+  spec: z.object({ nodeName: z.string().optional() }),
 });
 
 /** What one round has read. */
@@ -290,11 +286,9 @@ class Reattachment {
   private async listPods(): Promise<PodUsingPvc[]> {
     const { namespace, name } = this.claimName;
     return (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
+      .filter((pod) => mountedClaims(pod).includes(name))
       .map((one) => podSchema.parse(one))
       .filter(({ spec }) => spec.nodeName !== undefined)
-      .filter(({ spec }) =>
-        spec.volumes.some((one) => one.persistentVolumeClaim?.claimName === name),
-      )
       .map(({ metadata }) => ({
         name: metadata.name,
         uid: metadata.uid,

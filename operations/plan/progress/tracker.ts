@@ -8,8 +8,8 @@ import {
   plain,
 } from "../../pulumi/events";
 import type { EngineDiagnostic, EngineEvent } from "../../pulumi/events";
-import { summarizeError } from "../../pulumi/summary";
 import { urnLabel } from "../../pulumi/urn";
+import { summarizeError } from "../../terminal/escape";
 import { NO_CHANGE_OPS } from "../plan";
 import { stripErrorCount } from "../problems";
 import { countsAsProgressStep, isStackUrn, stepLabel, progressStepVerbs } from "./subjects";

@@ -6,8 +6,7 @@ import { formatFluxCounts, isFluxDeletion } from "../../../contract/fluxPlanText
 import type { ClusterAction } from "../../../contract/notices";
 import { serviceOutageLines } from "../../../contract/outages";
 import { capList, list, plural } from "../../../contract/plural";
-import { summarizeError } from "../../pulumi/summary";
-import { code } from "../../terminal/escape";
+import { summarizeError, code } from "../../terminal/escape";
 import type {
   Deletion,
   PlannedMachine,

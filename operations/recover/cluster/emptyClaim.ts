@@ -8,11 +8,12 @@ import {
   patchObject,
   pvcApiPath,
   pvcTitle,
+  mountedClaims,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { fromJson } from "../../../contract/json";
 import { setRetainPolicy } from "../../../provider/resources/retention/retain";
-import { mountedClaims, podApiPath, podsApiPath } from "../../backups/claims/pods";
+import { podApiPath, podsApiPath } from "../../backups/claims/pods";
 import type { ClaimWork } from "../../backups/claims/pods";
 import { savedClaimSchema, toSavedClaim } from "../../backups/volumes/savedClaim";
 

@@ -25,7 +25,6 @@ import { withClusterApi } from "../../stack/releasedVolumes";
 import { readSiteModel, readSiteQuietly, siteFile } from "../../stack/site";
 import { readTreeOffline } from "../../stack/tree";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
-import type { ExitCode } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { writeAtomically } from "../init/repository";
@@ -50,7 +49,7 @@ export async function addClaimBackupsCommand(
   address: string | undefined,
   named: readonly string[],
   flags: StackFlags,
-): Promise<ExitCode> {
+): Promise<void> {
   const store = address === undefined ? undefined : parseBackupStore(address);
   const url = readPingUrl(process.env);
   const stackSite = await siteFile(flags);
@@ -108,7 +107,6 @@ export async function addClaimBackupsCommand(
   if (hasCheck && !hasCopies) next.push("backup", "claims check");
   lines.push(["Next:", ...next.map((words) => ownCommand(words))].join("\n  "));
   terminal.print(lines.join("\n\n"));
-  return EXIT.done;
 }
 
 const NO_CHECK =
@@ -145,10 +143,7 @@ function describeCheck(site: SiteModel, ofStack: string, hasStackKey: boolean): 
   ];
 }
 
-export async function claimsPasswordCommand(
-  terminal: Terminal,
-  flags: StackFlags,
-): Promise<ExitCode> {
+export async function claimsPasswordCommand(terminal: Terminal, flags: StackFlags): Promise<void> {
   const { tree } = requireTree(await readSiteQuietly(terminal, flags));
   const { credentials } = backupFilePaths(tree);
   if (!existsSync(credentials)) {
@@ -161,7 +156,6 @@ export async function claimsPasswordCommand(
   }
   // The terminal would wrap a long password.
   process.stdout.write(`${password}\n`);
-  return EXIT.done;
 }
 
 function requireTree({ gitOps }: SiteModel): { gitOps: GitOpsModel; tree: GitOpsTreeModel } {

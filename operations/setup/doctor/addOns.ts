@@ -4,9 +4,8 @@ import { findProgram } from "../../../base/programs";
 import { pulumiCommand } from "../../../contract/commands";
 import type { GitOpsModel, GitOpsTreeModel } from "../../../site/gitops/model";
 import { readConfigValue } from "../../pulumi/config";
-import { localFinding } from "../../terminal/doctorFinding";
-import type { DoctorFinding } from "../../terminal/doctorFinding";
-import { installRemedy } from "../../terminal/programs";
+import { localFinding, installRemedy } from "../../terminal/programs";
+import type { DoctorFinding } from "../../terminal/programs";
 import { checkMinVersion, toolVersion } from "./local";
 
 /** The provider refuses older versions: clients/helm/helm.ts. */

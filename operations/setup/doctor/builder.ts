@@ -4,9 +4,9 @@ import { z } from "zod";
 import { isProgramMissing, outputOf } from "../../../base/process";
 import { parseJson } from "../../../contract/json";
 import type { SiteModel } from "../../../site/model";
-import { localFinding } from "../../terminal/doctorFinding";
-import type { DoctorFinding } from "../../terminal/doctorFinding";
 import { errorText } from "../../terminal/errors";
+import { localFinding } from "../../terminal/programs";
+import type { DoctorFinding } from "../../terminal/programs";
 
 const settings = z.object({
   system: z.object({ value: z.string() }),

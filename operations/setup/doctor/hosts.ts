@@ -7,10 +7,10 @@ import { HOST_CHECK_NAMES } from "../../../contract/names";
 import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { HypervisorModel, SiteModel } from "../../../site/model";
 import { runHostCheck } from "../../stack/hostChecks";
-import { withHostPool } from "../../stack/hostPool";
 import { hostsConfig } from "../../stack/site";
-import type { DoctorFinding } from "../../terminal/doctorFinding";
+import { withHostPool } from "../../stack/stackHosts";
 import { errorText } from "../../terminal/errors";
+import type { DoctorFinding } from "../../terminal/programs";
 import type { Terminal } from "../../terminal/terminal";
 
 const READ_SECONDS = 60;

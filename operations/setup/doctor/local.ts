@@ -9,14 +9,14 @@ import { stateAccessRemedy } from "../../pulumi/access";
 import { ENGINE_ADDRESS, findEngineProxy } from "../../pulumi/proxy";
 import { startPulumi } from "../../pulumi/runner";
 import { exportCommand } from "../../pulumi/stacks";
-import { localFinding } from "../../terminal/doctorFinding";
-import type { DoctorFinding } from "../../terminal/doctorFinding";
 import {
+  localFinding,
   INSTALL_NIX_REMEDY,
   INSTALL_PULUMI,
   installRemedy,
   checkOnPath,
 } from "../../terminal/programs";
+import type { DoctorFinding } from "../../terminal/programs";
 import { checkLanguageHost } from "./plugins";
 
 /** With older versions, the S3 backend fails with some compatible stores. */

@@ -9,9 +9,8 @@ import { pulumiProjectCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
 import type { SiteModel } from "../../../site/model";
 import { tryPulumi } from "../../pulumi/runner";
-import { localFinding } from "../../terminal/doctorFinding";
-import type { DoctorFinding } from "../../terminal/doctorFinding";
-import { INSTALL_PULUMI } from "../../terminal/programs";
+import { localFinding, INSTALL_PULUMI } from "../../terminal/programs";
+import type { DoctorFinding } from "../../terminal/programs";
 
 interface Plugin {
   name: string;

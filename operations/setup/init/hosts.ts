@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { shellWord } from "../../../base/shell";
 import { DOCS } from "../../../contract/manual";
 import type { HostNetwork } from "../../../contract/resources/network";
-import { CliError, EXIT } from "../../terminal/errors";
+import { failUsage, CliError, EXIT } from "../../terminal/errors";
 import type { Survey } from "./facts";
 import { nextFreeName, formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
@@ -69,9 +69,8 @@ export function requireUsableHost({ destination }: Hop, facts: Survey): void {
 /** Throws unless init can write a NixOS system that boots and keeps the present login. */
 export function requireManageableHost({ name, hop, facts, uplink }: NewHost): void {
   const refuse = (what: string, remedy = ""): never => {
-    throw new CliError(
+    failUsage(
       `${name}: --manage-system cannot write its system: ${what}`,
-      EXIT.usage,
       remedy || "Run init without --manage-system: the host then keeps its own configuration.",
     );
   };

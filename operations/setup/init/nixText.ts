@@ -7,7 +7,6 @@ import type { NewHost } from "./hosts";
 import { formatCidr } from "./lan";
 import { isOnWifi, staticIPv6 } from "./nat";
 import type { GitPin } from "./pin";
-import { nixList, nixString } from "./quote";
 
 type Line = string | false;
 
@@ -275,3 +274,12 @@ export function microvmNixFetcher(lock: string): string | undefined {
       return undefined;
   }
 }
+
+export const nixString = (text: string): string =>
+  `"${text
+    .replace(/[\\"]|\$(?=\{)/g, "\\$&")
+    .replaceAll("\n", "\\n")
+    .replaceAll("\r", "\\r")}"`;
+
+export const nixList = (texts: readonly string[]): string =>
+  `[ ${texts.map((text) => `${nixString(text)} `).join("")}]`;

@@ -15,11 +15,10 @@ import { z } from "zod";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import { NIX_PLATFORMS } from "./hosts";
 import type { NewHost } from "./hosts";
-import { MODULE_COPY_FOLDER, platformNixModule, managedHostNixModule } from "./nixText";
+import { MODULE_COPY_FOLDER, platformNixModule, managedHostNixModule, nixString } from "./nixText";
 import type { Inherited } from "./nixText";
 import { ownDependencySpec, readFilesBelow, ownFlakeFiles } from "./pin";
 import type { RepoFiles, GitPin } from "./pin";
-import { nixString } from "./quote";
 
 export const hostModulePath = (host: string): string => `hosts/${host}.nix`;
 

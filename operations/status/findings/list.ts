@@ -4,7 +4,6 @@
  * Each finder judges one subject, and needs no other one to be readable. A finder leaves something
  * out only if another finding names its cause, and that one is then a fault.
  */
-import { findAppTroubles } from "./apps";
 import { findClaimBackupFaults } from "./claimBackups";
 import { findClaimDataFaults } from "./claimData";
 import { findClusterBackupFaults } from "./clusterBackups";
@@ -17,7 +16,12 @@ import { findLeftovers, findStrayData } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
 import { findFailedReads } from "./reads";
 import { deferRemedies, findOpenRecovery } from "./recovery";
-import { findPendingWork, findReportedTroubles, findResourceTroubles } from "./resources";
+import {
+  findAppTroubles,
+  findPendingWork,
+  findReportedTroubles,
+  findResourceTroubles,
+} from "./resources";
 import { findUnreachableServices } from "./services";
 
 type Finder = (stack: ObservedStack, now: number) => StackFinding[];

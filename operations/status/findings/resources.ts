@@ -1,8 +1,10 @@
 /** The findings about resources: what is not as recorded, and what their reads report. Pure. */
+import { describeUnreadyWorkload } from "../../../clients/apps/unready";
+import type { UnreadyWorkload } from "../../../clients/apps/unready";
 import { siteKeyForProperty } from "../../../contract/changes/siteWords";
 import { ownCommand } from "../../../contract/commands";
 import { knownRows } from "../../stack/stack";
-import { asFault, asWarning } from "./finding";
+import { asNote, asFault, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ClusterMemberStatus, ObservedStack, VmStatus } from "./observedStack";
 import { traceHostOutage } from "./outage";
@@ -96,3 +98,9 @@ export function findPendingWork({ unfinished }: ObservedStack): StackFinding[] {
     asWarning("unfinished", object, what, remedy),
   );
 }
+
+export const noteUnreadyWorkload = (one: UnreadyWorkload): StackFinding =>
+  asNote("app", one.workload, describeUnreadyWorkload(one));
+
+export const findAppTroubles = ({ apps }: ObservedStack): StackFinding[] =>
+  (apps?.unready ?? []).map(noteUnreadyWorkload);

@@ -13,27 +13,28 @@
 import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
+import type { Workload } from "../../../clients/helm/manifests";
 import { KubeRestClient, isConditionTrue } from "../../../clients/kube/objectClient";
 import type { KubeObject } from "../../../clients/kube/objectClient";
-import { getPersistentVolume, getPvc, pvcApiPath, pvcTitle } from "../../../clients/kube/volumes";
+import {
+  mountedClaims,
+  getPersistentVolume,
+  getPvc,
+  pvcApiPath,
+  pvcTitle,
+} from "../../../clients/kube/volumes";
 import type { KubePvc } from "../../../clients/kube/volumes";
-import type { Workload } from "../../../clients/helm/manifests";
 import type { Context } from "../../lifecycle/resource";
 import { setRetainPolicy } from "../retention/retain";
 
 const PAUSE_MS = 500;
 
-const podSpec = z.object({
-  nodeName: z.string().optional(),
-  volumes: z
-    .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
-    .default([]),
-});
+const podSpec = z.looseObject({ nodeName: z.string().optional() });
 const workloadSpec = z.object({ template: z.object({ spec: podSpec }) });
 const owners = z.array(z.object({ kind: z.string() })).default([]);
 
-const usesClaim = ({ volumes }: z.infer<typeof podSpec>, { metadata }: KubePvc): boolean =>
-  volumes.some((one) => one.persistentVolumeClaim?.claimName === metadata.name);
+const usesClaim = (spec: unknown, { metadata }: KubePvc): boolean =>
+  mountedClaims({ spec }).includes(metadata.name);
 
 const podPath = ({ metadata }: KubeObject): string =>
   `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
@@ -75,7 +76,7 @@ export async function releaseGiteaClaim(
 /** True if no pod is left. A node that is down would never confirm the end of its pod. */
 async function endPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<boolean> {
   const all = await objects.list(`/api/v1/namespaces/${claim.metadata.namespace}/pods`);
-  const pods = all.filter(({ spec }) => usesClaim(podSpec.parse(spec), claim));
+  const pods = all.filter(({ spec }) => usesClaim(spec, claim));
   for (const pod of pods) {
     const { nodeName } = podSpec.parse(pod.spec);
     const node =

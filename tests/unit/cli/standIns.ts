@@ -119,6 +119,7 @@ export async function run(...words: string[]): Promise<Result> {
   }
   await program
     .parseAsync(["node", "pulumi-microvm", "-C", directory, ...words])
+    .then(() => (result.code ??= 0))
     .catch((error: unknown) => {
       result.failure = error;
     });

@@ -11,7 +11,10 @@ import { readRecording } from "../../../previewRecordings";
 
 jest.mock("../../../../operations/pulumi/engine", () => ({ runPulumiPreview: jest.fn() }));
 jest.mock("../../../../operations/terminal/question", () => ({ askYesNo: jest.fn() }));
-jest.mock("../../../../operations/pulumi/stacks", () => ({ watchState: jest.fn() }));
+jest.mock("../../../../operations/pulumi/stacks", () => ({
+  watchState: jest.fn(),
+  exportAfterSuccessfulUp: jest.fn(),
+}));
 
 const COLORS = {
   red: "#ff7b72",

@@ -1,6 +1,6 @@
 /** The sticky comment and the issue of drift, on GitHub and on Gitea or Forgejo. */
 import { Forge } from "../../../../operations/forge/api";
-import { fetchBranchHead } from "../../../../operations/forge/branch";
+import { fetchBranchHead } from "../../../../operations/forge/api";
 import {
   findStackComment,
   mergedPullRequest,

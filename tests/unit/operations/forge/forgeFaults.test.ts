@@ -1,6 +1,6 @@
 /** The forge client with rate limits, broken connections, and pages of a proxy. */
 import { Forge } from "../../../../operations/forge/api";
-import { fetchBranchHead } from "../../../../operations/forge/branch";
+import { fetchBranchHead } from "../../../../operations/forge/api";
 import { upsertStackComment } from "../../../../operations/forge/comments";
 import { writeDriftIssue } from "../../../../operations/forge/driftIssue";
 import { formatCommentMarker } from "../../../../operations/forge/marker";

@@ -1,6 +1,6 @@
 /** The list of findings: worse never looks better, and each cause is said once. */
 import fc from "fast-check";
-import { listFaultsWithDrift } from "../../../../operations/plan/driftFindings";
+import { listFaultsWithDrift } from "../../../../operations/plan/drift";
 import { listStackFindings } from "../../../../operations/status/findings/list";
 import { NOTHING_OBSERVED } from "../../../../operations/status/findings/observedStack";
 import type { ObservedStack } from "../../../../operations/status/findings/observedStack";

@@ -1,0 +1,41 @@
+/** Versions and forms that must agree in several files. A failure names the file to change. */
+import { copyLeaseLabel } from "../../components/lifetime";
+import { MIN_NIX_VERSION } from "../../operations/setup/doctor/local";
+import { read } from "../documents";
+
+function find(file: string, pattern: RegExp): string {
+  const found = pattern.exec(read(file))?.[1];
+  if (found === undefined) throw new Error(`${file} lacks ${String(pattern)}`);
+  return found;
+}
+
+const CHART = /^ {6}version: (\S+)/m;
+const cilium = find("templates/site/gitops/infrastructure/cilium.yaml", CHART);
+const k8upChart = find("templates/claim-backups/k8up.yaml", CHART);
+const k8up = find("lab/pods/k8up/values.yaml", /tag: (v[\d.]+)/);
+const node = find("package.json", /"node": ">=(\d+)"/);
+const sdk = find("package.json", /"@pulumi\/pulumi": "\^(\d+\.\d+)/);
+const engine = find("operations/setup/doctor/local.ts", /OLDEST_PULUMI = \[(.*)\]/);
+const helm = find("operations/setup/doctor/addOns.ts", /OLDEST_HELM = \[(\d+)\]/);
+
+test.each([
+  ["templates/site/stacks/prod.yaml", `name: cilium, version: ${cilium} `],
+  ["lab/kubernetes/addOns.ts", `CILIUM_VERSION = "${cilium}"`],
+  ["lab/kubernetes/cilium/go.mod", `github.com/cilium/cilium v${cilium}\n`],
+  ["lab/pods/k8up/Chart.yaml", `version: ${k8upChart}\n`],
+  ["lab/kubernetes/k8up/go.mod", `github.com/k8up-io/k8up/v2 ${k8up}\n`],
+  ["templates/claim-backups/check.yaml", `k8up-io/k8up:${k8up}\n`],
+  ["templates/claim-backups/upkeep.yaml", `k8up-io/k8up:${k8up}\n`],
+  ["README.md", `Node ${node}+`],
+  ["README.md", `Nix ${MIN_NIX_VERSION.join(".")}+`],
+  ["README.md", `Helm ${helm}`],
+  ["README.md", `CLI ${engine.replace(", ", ".")}+`],
+  ["README.md", `@pulumi/pulumi ${sdk}+`],
+])("%s has %j", (file, text) => {
+  expect(read(file).includes(text)).toBe(true);
+});
+
+test("the text of a lease keeps the form that 0.7.0 parses on shared hosts", () => {
+  const lease = { PULUMI_MICROVM_COPY_HOLDER: "pr-17", PULUMI_MICROVM_COPY_EXPIRES: "2027-01-03" };
+  expect(copyLeaseLabel(lease)).toBe('held by "pr-17" until 2027-01-03');
+});
