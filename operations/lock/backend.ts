@@ -13,6 +13,7 @@ import { extname, join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { tryReadFile } from "../../base/files";
+import { sweepPrivateDirectories } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
 import { findProjectFile, shownPath } from "../../base/project";
 import { PollAgain, poll, retry } from "../../base/wait";
@@ -108,6 +109,8 @@ export class CopyStackBackend {
    * result is used.
    */
   static async open({ directory, stack }: StackFlags, scratch: string): Promise<CopyStackBackend> {
+    // A killed command may have left the credentials of its plugins.
+    sweepPrivateDirectories();
     const file =
       findProjectFile(directory) ??
       failUsage(

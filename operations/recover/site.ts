@@ -10,6 +10,7 @@ import { lookAtForgottenHost } from "../../provider/resources/hypervisor/returne
 import type { SiteModel } from "../../site/model";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";
+import { withRevealedSecrets } from "../stack/stack";
 import type { StackState } from "../stack/state";
 import { refuseRecovery } from "../terminal/errors";
 import { findAnsweringAddresses, surveyHostForRecovery, surveyMembers } from "./cluster/survey";
@@ -64,7 +65,7 @@ function readRecordedSite({ resources, config }: StackState, now: ProviderConfig
   for (const { inputs } of selectResources(resources, "MicroVm")) {
     site.vms[inputs.name ?? ""] = hostNameNow(now, inputs.host ?? "");
   }
-  for (const { inputs, outputs } of selectResources(resources, "K0sCluster")) {
+  for (const { inputs, outputs } of selectResources(withRevealedSecrets(resources), "K0sCluster")) {
     if (inputs.members === undefined) throw new Error("the state lacks the members of the cluster");
     site.caFingerprint = outputs.caFingerprint || undefined;
     site.controllers = Object.values(inputs.members)

@@ -2,7 +2,7 @@
  * Carries out the plan of a recovery. Each step can be repeated: after an interruption, the command
  * plans again, and takes what is left.
  */
-import { pollUntilSettled, within } from "../../base/wait";
+import { endsInTime, pollUntilSettled, within } from "../../base/wait";
 import {
   describeUnreadyWorkload,
   findUnreadyWorkloads,
@@ -92,15 +92,14 @@ async function awaitApps(recovery: Recovery): Promise<string[]> {
   if (recovery.model.cluster === undefined) return [];
   return withSiteHosts(recovery, async (context) => {
     const objects = context.pool.cluster().objects(context);
-    const look = async (): Promise<UnreadyWorkload[]> => {
-      const found = await findUnreadyWorkloads(objects, await listAllWorkloads(objects));
-      if (found[0] !== undefined) context.status(`waiting for the ${found[0].workload}`);
-      return found;
+    let unready: UnreadyWorkload[] = [];
+    const look = async (): Promise<void> => {
+      unready = await findUnreadyWorkloads(objects, await listAllWorkloads(objects));
+      if (unready[0] !== undefined) context.status(`waiting for the ${unready[0].workload}`);
     };
     const pace = { ...within(context, APPS_SECONDS), pauseMs: 2000 };
-    const unready = await withClusterApi(context, "the apps", () =>
-      pollUntilSettled(pace, look, (found) => found.length === 0),
-    );
+    const ready = pollUntilSettled(pace, look, () => unready.length === 0);
+    await withClusterApi(context, "the apps", () => endsInTime(ready));
     context.signal.throwIfAborted();
     return unready.map(describeUnreadyWorkload);
   });
