@@ -18,7 +18,8 @@ export const TOP_LEVEL_SITE_KEYS = {
     ["keep", "erase"],
     "What `pulumi destroy` leaves on the hypervisors. keep (default): each VM's /etc, and its " +
       "volumes as their onDelete says. erase: none of them, except " +
-      "[protected and imported data](operations.md#erase-a-stack). A copy always has erase.",
+      "[protected and imported data](operations.md#erase-a-stack). A temporary cluster " +
+      "always has erase.",
   ),
   copies: copiesSchema.optional(),
   ssh: siteSshSchema.optional(),

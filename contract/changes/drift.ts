@@ -67,7 +67,7 @@ export const NON_VM_DRIFT_FACTS = {
       what: "A named network lacks its bridge, its port, an address, its rules or forwarding.",
       mended: "restored",
     },
-    ownership: { what: "The claim is missing or was edited.", mended: "recorded" },
+    ownership: { what: "The tenancy is missing or was edited.", mended: "recorded" },
   },
   NixosSystem: {
     toplevel: { what: "The host runs another system.", mended: "restored" },

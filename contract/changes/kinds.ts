@@ -53,7 +53,7 @@ export const CHANGE_KINDS = {
   announcements: {
     what: "whether Services get addresses",
     vms: effectInAllStates("nothing"),
-    host: "On a shared host, the claim of the stack changes.",
+    host: "On a shared host, the tenancy of the stack changes.",
     note:
       "Without a tree, the values of the seed `cilium` change, and its agents restart on one " +
       "node after another. With a tree, the settings change, and Flux applies them. If the key " +
@@ -62,7 +62,7 @@ export const CHANGE_KINDS = {
   serviceAddresses: {
     what: "the addresses that Services can get",
     vms: effectInAllStates("nothing"),
-    host: "On a shared host, the claim of the stack gets the new range.",
+    host: "On a shared host, the tenancy of the stack gets the new range.",
     note:
       "Cilium's pool changes, with a tree through the settings. No agent restarts. A Service " +
       "loses an address that leaves the range.",
@@ -75,10 +75,10 @@ export const CHANGE_KINDS = {
       "pods keep running. Other VMs are not affected.",
   },
   retention: {
-    what: "whether the volumes of claims are retained",
+    what: "whether the volumes of PVCs are retained",
     vms: effectInAllStates("nothing"),
     note:
-      "The PersistentVolumes of claims get the reclaim policy Retain. If the key is removed, " +
+      "The PersistentVolumes of PVCs get the reclaim policy Retain. If the key is removed, " +
       "they keep it, and new volumes have the policy of their StorageClass.",
   },
   backup: {
@@ -199,7 +199,7 @@ export const CHANGE_KINDS = {
   hypervisor: {
     what: "a hypervisor is added or removed",
     vms: effectInAllStates("nothing"),
-    host: "It is checked and claimed, or the claim is released.",
+    host: "It is checked and gets the tenancy of the stack, or the tenancy is removed.",
     note: "Remove its VMs first, or in the same change.",
   },
 } as const satisfies Record<string, ChangeKindRule>;

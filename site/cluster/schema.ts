@@ -165,8 +165,8 @@ export const BACKUP = {
   keep: defaulted(count, KEPT_BACKUPS, "How many backups each hypervisor keeps. Default: 7."),
   schedule: enumKey(
     BACKUP_SCHEDULES,
-    "How often a controller makes a scheduled backup. Default: none. After claims add-backups, " +
-      "none means daily.",
+    "How often a controller makes a scheduled backup. Default: none. After backup setup or " +
+      "claims add-backups, none means daily.",
   ),
 };
 
@@ -226,8 +226,8 @@ export const CLUSTER_KEYS = {
   ).map(normalizeMirrors),
   retainVolumes: key(
     z.boolean(),
-    "true: each up gives the PersistentVolume of every claim the reclaim policy Retain, so " +
-      "that its data stays if the claim is deleted. Default: false.",
+    "true: each up gives the PersistentVolume of every PVC the reclaim policy Retain, so " +
+      "that its data stays if the PVC is deleted. Default: false.",
   ),
   backup: section(BACKUP, "recipients")
     .describe("Encrypted backups of the cluster, on the hypervisors of controllers. Default: none.")

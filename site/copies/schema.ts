@@ -9,23 +9,26 @@ export const MAX_COPIES = 64;
 export const COPIES_SITE_KEYS = {
   count: key(
     z.int().min(1).max(MAX_COPIES),
-    `How many copies can exist at the same time, 1 to ${MAX_COPIES}.`,
+    `How many temporary clusters can exist at the same time, 1 to ${MAX_COPIES}.`,
   ).requiredByRule(),
   addressStep: key(
     z.int().min(1).max(65536),
-    "Copy N adds (N - 1) times this number to each ip, to virtualIp, to addresses, and to " +
-      "the addresses of cluster.loadBalancer.",
+    "Temporary cluster N adds (N - 1) times this number to each ip, to virtualIp, to " +
+      "addresses, and to the addresses of cluster.loadBalancer.",
   ).requiredByRule(),
   addresses: defaulted(
     z.record(fluxVariableSchema, singleIpSchema),
     {},
-    "Further addresses of copy 1 by name, such as INGRESS_IP. Each copy has its own in " +
-      "gitops.settings, and its number as COPY. Default: none.",
+    "Further addresses of temporary cluster 1 by name, such as INGRESS_IP. Each has its own " +
+      "in gitops.settings, and its number as COPY. Default: none.",
   ),
-  lifetime: durationKey("8h", "How long a holder keeps a copy before `copy sweep` removes it."),
+  lifetime: durationKey(
+    "8h",
+    "How long a holder keeps a temporary cluster before `copy sweep` removes it.",
+  ),
 };
 
 export const copiesSchema = section(COPIES_SITE_KEYS, "count", "addressStep").describe(
-  "Makes stacks/dev.yaml the site of the throw-away stacks dev-1, dev-2 and so on: " +
+  "Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on: " +
     "[temporary-clusters.md](temporary-clusters.md). Default: the site has one lasting stack.",
 );

@@ -149,7 +149,8 @@ export const VM_SITE_KEYS = {
   movedFrom: key(
     scalar.nameSchema,
     "The previous hypervisor of this VM, which [moves](operations.md#move-a-vm) with its data. " +
-      "Remove the key after the next successful up.",
+      "You can remove the key once an up has completed the move, and must before the previous " +
+      "hypervisor leaves the site. The old images stay there until you purge them.",
   ),
 };
 
