@@ -20,6 +20,7 @@ import { checkLinuxBuilder } from "./doctor/builder";
 import { checkHostRequirements } from "./doctor/hosts";
 import { checkLocalMachine } from "./doctor/local";
 import { checkPulumiPlugins } from "./doctor/plugins";
+import { checkRecoveryTools } from "./doctor/recovery";
 
 export interface DoctorFlags extends StackPlace, JsonFlag {
   site?: string;
@@ -85,9 +86,11 @@ async function siteFindings(
       ...(await checkLinuxBuilder(model, () => evaluateFlake(terminal, directory, model))),
       ...(await checkPulumiPlugins(directory, model)),
       ...(gitOps === undefined ? [] : await checkAddOnTools(directory, stack, gitOps)),
+      ...(await checkRecoveryTools(model)),
     ];
     for (const { what, remedy } of checkOptionalPrograms(model)) {
-      terminal.note(withRemedyBelow(`optional: ${what}`, remedy));
+      const isRequired = programs.some((finding) => finding.remedy === remedy);
+      if (!isRequired) terminal.note(withRemedyBelow(`optional: ${what}`, remedy));
     }
     if (!hosts) return programs;
     const onHosts = await terminal.during("looking at the hosts", () =>

@@ -20,7 +20,7 @@ const NIXPKGS = `{
   outputs = _: let
     on = system: builtins.mapAttrs (_: name: (${PACKAGE}) system name "4.2.4") {
       nodejs = "node"; git = "git"; kubernetes-helm = "helm"; kubectl = "kubectl";
-      fluxcd = "flux"; age = "age"; sops = "sops";
+      fluxcd = "flux"; age = "age"; sops = "sops"; restic = "restic";
     };
   in { packages = { x86_64-linux = on "x86_64-linux"; aarch64-linux = on "aarch64-linux"; }; };
 }`;

@@ -7,7 +7,17 @@ import { guides, variants } from "../../lab/contract/nixos/sites";
 import { checkout } from "../../lab/paths";
 import { formatSiteIssue, SiteError } from "../../site/parse/issues";
 import { parseSite } from "../siteFiles";
-import { EVERY_PAGE, PAGES, blocks, commands, inlineCode, overlaid, read } from "../documents";
+import {
+  EVERY_PAGE,
+  PAGES,
+  blocks,
+  commands,
+  inlineCode,
+  overlaid,
+  read,
+  section,
+} from "../documents";
+import { firstSite } from "../firstRepository";
 import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
 import { siteKeys } from "./site/keys";
@@ -35,10 +45,12 @@ const MADE = [
   "package-lock.json",
   "pnpm-workspace.yaml",
   "stack.json",
+  "gitops/apps/dns.sops.yaml",
+  "apps/dns.sops.yaml",
 ];
 
 /** Where a file without its directory is. */
-const PLACES = ["", join(".github", "workflows")];
+const PLACES = ["", join(".github", "workflows"), join("gitops", "apps")];
 /** Of Ansible, in the guide about it. */
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
@@ -61,7 +73,7 @@ function pathsIn(words: readonly string[]): string[] {
 }
 
 const NPM = ["ci", "install", "pack", "update"];
-const GIT = ["add", "commit", "init", "push", "switch"];
+const GIT = ["add", "clone", "commit", "init", "push", "switch"];
 
 /** How each program's words are checked. A program without an entry is a failure. */
 const CHECK: Record<string, (words: string[]) => Promise<void> | void> = {
@@ -92,6 +104,7 @@ const COMMON = [
   "cd",
   "chmod",
   "cp",
+  "curl",
   "export",
   "grep",
   "kubectl",
@@ -101,9 +114,11 @@ const COMMON = [
   "mount",
   "mv",
   "nc",
+  "node",
   "openssl",
   "printf",
   "rm",
+  "scp",
   "sed",
   "sops",
   "ssh",
@@ -221,11 +236,16 @@ function faults(yaml: string): string[] {
   }
 }
 
-/** The example of a single VM has a site of its own. The everyday tasks add a worker. */
+/** The example of a single VM has a site of its own. Later steps need the edit of an earlier one. */
 function siteFor(part: string): string {
   const [first = ""] = blocks(read(join("docs", "set-up.md")), "yaml");
   if (/^ {2}vm1:/m.test(part)) return first;
-  const template = read(join(TEMPLATE, "stacks", "prod.yaml"));
+  const template = firstSite();
+  const [address = ""] = blocks(
+    section("docs/operations.md", "From one controller to three"),
+    "yaml",
+  );
+  if (/^ {2}kc3:/m.test(part)) return overlaid(template, address);
   const [worker = ""] = blocks(read(join("docs", "everyday.md")), "yaml");
   return /^ {2}kw9:/m.test(part) ? overlaid(template, worker) : template;
 }

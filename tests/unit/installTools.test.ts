@@ -8,9 +8,9 @@ import { addTargetToCommands } from "../../base/advice";
 import { adviceTargetFor } from "../../operations/terminal/advice";
 import { addPulumiToPath } from "../../operations/terminal/programs";
 import { pulumiCommand } from "../../contract/commands";
-import { blocks, section } from "../documents";
+import { blocks, commands, read, section } from "../documents";
 
-const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops"];
+const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops", "restic"];
 const [command = ""] = blocks(section("docs/getting-started.md", "Install the tools"), "sh");
 
 let home: string;
@@ -27,7 +27,7 @@ function writeProgram(path: string, script = ""): string {
 }
 
 test("the command installs Pulumi without an edit of a startup file, and starts a shell", () => {
-  writeProgram("bin/nix", `printf '%s\\n' "$@" >>log`);
+  writeProgram("bin/nix", `printf '%s\\n' "$NIX_CONFIG" "$@" >>log`);
   const bin = writeProgram("bin/curl", `echo 'echo "installer $*" >>log'`);
   const env = { HOME: home, PATH: `${bin}:${process.env["PATH"] ?? ""}` };
   execFileSync("bash", [], { input: command, cwd: home, env });
@@ -35,6 +35,40 @@ test("the command installs Pulumi without an edit of a startup file, and starts 
   expect(log.join(" ")).toContain("nix-command flakes shell");
   expect(log.flatMap((word) => word.split("#").slice(1))).toEqual(TOOLS);
   expect(log[0]).toBe("installer --no-edit-path");
+});
+
+/** What the guide's shell gives, by the package if the program has another name. */
+const PROGRAMS: Record<string, string[]> = {
+  nodejs: ["node", "npm", "npx"],
+  "kubernetes-helm": ["helm"],
+  fluxcd: ["flux"],
+  age: ["age", "age-keygen"],
+};
+/** Of each Linux machine that can follow the first guide. */
+const BASIC = "cat cd curl export grep mkdir mv rm scp sed ssh sudo tar test xargs ls".split(" ");
+
+test.each([
+  ["getting-started", []],
+  ["first-app", []],
+  ["apps", []],
+  ["everyday", []],
+  // The page says how to get it on another Linux.
+  ["operations", ["nixos-rebuild"]],
+  ["recovery", []],
+  ["volumes", []],
+  // On the host.
+  ["returned-host", ["mount", "umount"]],
+])("docs/%s.md needs only the tools of that shell", (page, others) => {
+  const provided = ["nix", "pulumi", ...TOOLS.flatMap((tool) => PROGRAMS[tool] ?? tool)];
+  const known = [...provided, ...BASIC, ...others];
+  const used = commands(read(`docs/${page}.md`)).map(([program = ""]) => program.replace("(", ""));
+  expect(used.filter((program) => !known.includes(program))).toEqual([]);
+});
+
+test("a new machine gets its tools from that command, and not from nix develop", () => {
+  const text = section("docs/recovery.md", "A lost laptop");
+  expect(text).toContain("(getting-started.md#install-the-tools)");
+  expect(text).not.toContain("nix develop");
 });
 
 test("the command has no unquoted character that zsh takes for a pattern", () => {

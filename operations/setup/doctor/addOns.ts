@@ -10,6 +10,8 @@ import { checkMinVersion, toolVersion } from "./local";
 
 /** The provider refuses older versions: clients/helm/helm.ts. */
 const OLDEST_HELM = [4];
+/** How each value begins that SOPS has encrypted. */
+const SOPS_VALUE = "ENC[AES256_GCM,";
 
 export async function checkAddOnTools(
   directory: string,
@@ -34,16 +36,16 @@ async function treeFindings(tree: GitOpsTreeModel): Promise<DoctorFinding[]> {
     const remedy = `One of them builds the GitOps tree. ${installRemedy("kubectl")}`;
     findings.push(localFinding("neither kubectl nor kustomize is on PATH", remedy));
   }
-  if (findProgram("sops") === undefined && (await isEncrypted(tree))) {
+  if (findProgram("sops") === undefined && (await treeContains(tree, SOPS_VALUE))) {
     const remedy = `Files of the GitOps tree are encrypted with it. ${installRemedy("sops")}`;
     findings.push(localFinding("sops is not on PATH", remedy));
   }
   return findings;
 }
 
-/** Whether a file of the tree has a value that SOPS has encrypted. */
-async function isEncrypted({ directory }: GitOpsTreeModel): Promise<boolean> {
+/** Whether a file of the tree has this text. */
+export async function treeContains({ directory }: GitOpsTreeModel, text: string): Promise<boolean> {
   const search = ["grep", "--no-index", "--exclude-standard", "--quiet", "--fixed-strings"];
-  const result = await runGit(directory, [...search, "-e", "ENC[AES256_GCM,"]).catch(() => null);
+  const result = await runGit(directory, [...search, "-e", text]).catch(() => null);
   return result?.code === 0;
 }

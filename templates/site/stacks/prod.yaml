@@ -16,7 +16,7 @@ network:
 cluster:
   name: production
   k0sVersion: "1.36"
-  # The data of a deleted claim stays until you purge it.
+  # The data of a deleted PVC stays until you purge it.
   retainVolumes: true
 
 # The pod network, without which no worker becomes Ready. For more add-ons, and for Flux, refer to

@@ -13,6 +13,7 @@ import {
   checkPulumiPlugins,
   requiredPulumiPlugin,
 } from "../../../../../operations/setup/doctor/plugins";
+import { checkRecoveryTools } from "../../../../../operations/setup/doctor/recovery";
 import { checkOptionalPrograms } from "../../../../../operations/terminal/programs";
 import { makeStdioTerminal } from "../../../../../operations/terminal/terminal";
 import { findProgram } from "../../../../../base/programs";
@@ -20,9 +21,13 @@ import { labSiteFile } from "../../../../../lab/stack/site";
 import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { MachineClient } from "../../../../../clients/host/host";
 import type { SiteModel } from "../../../../../site/model";
+import { read } from "../../../../documents";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { parseSite, plainLabSite } from "../../../../siteFiles";
 import { place, run, useStandIns } from "../../../cli/standIns";
+
+/** Before a test puts a stand-in for Git on PATH. */
+const RUN_GIT = `exec '${findProgram("git")?.file ?? ""}' "$@"`;
 
 useStandIns();
 
@@ -62,12 +67,40 @@ test("a tree needs kubectl, and sops if files of it are encrypted", async () => 
   const tree = place("tree");
   mkdirSync(tree);
   program("helm", "echo v4.2.4+g1234567");
-  program("git", `exec '${findProgram("git")?.file ?? ""}' "$@"`);
+  program("git", RUN_GIT);
   // Nothing but the stand-ins.
   process.env["PATH"] = place("");
   expect(await missing(tree)).toEqual(["neither kubectl nor kustomize is on PATH"]);
   writeFileSync(place("tree/secret.yaml"), "data: ENC[AES256_GCM,data:x]\n");
   expect(await missing(tree)).toContain("sops is not on PATH");
+});
+
+test("a recovery needs age for backups on the hosts, and also restic for a bucket", async () => {
+  const tree = place("backed-up");
+  mkdirSync(tree);
+  program("git", RUN_GIT);
+  process.env["PATH"] = place("");
+  const site = parseDocument(read("templates/site/stacks/prod.yaml"));
+  const packages = async (): Promise<unknown[]> => {
+    const model = parseSite(site.toString(), "stacks/prod.yaml");
+    const gitOps = {
+      branch: "main",
+      settings: {},
+      seeds: [],
+      tree: { directory: tree, path: "." },
+    };
+    const findings = await checkRecoveryTools({ ...model, gitOps });
+    return findings.map(({ remedy }) => /#(.*)'/.exec(remedy)?.[1]);
+  };
+  expect(await packages()).toEqual([]);
+  site.setIn(["cluster", "backup", "recipients"], [site.getIn(["ssh", "operatorKeys", 0])]);
+  expect(await packages()).toEqual(["age"]);
+  site.deleteIn(["cluster", "backup"]);
+  writeFileSync(`${tree}/schedule.yaml`, read("templates/claim-backups/schedule.yaml"));
+  expect(await packages()).toEqual(["restic", "age"]);
+  for (const name of ["restic", "age"]) program(name, "");
+  expect(await packages()).toEqual([]);
+  for (const name of ["restic", "age"]) rmSync(place(name));
 });
 
 describe("plugins", () => {
@@ -194,12 +227,12 @@ describe("a hypervisor without the units for VMs", () => {
     const { hypervisors, ...model } = parseSite(text, "/site/stacks/lab.yaml");
     const lines = healthyFacts().map((line) => line.replace("@.service\tinstalled", "@.service\t"));
     const facts = parseHostFacts("hv1", [...more, ...lines], Date.now() / 1000);
-    const read = jest.spyOn(MachineClient.prototype, "read").mockResolvedValue(facts);
+    const spy = jest.spyOn(MachineClient.prototype, "read").mockResolvedValue(facts);
     const notes: string[] = [];
     const terminal = { ...makeStdioTerminal(), note: (line: string) => void notes.push(line) };
     const site = { ...model, hypervisors: hypervisors.slice(0, 1), vms: [] };
     const found = await checkHostRequirements(terminal, place(""), "prod", site);
-    read.mockRestore();
+    spy.mockRestore();
     expect(notes).toEqual(noted);
     expect(found.map(({ what }) => what)).toEqual(missing);
   });

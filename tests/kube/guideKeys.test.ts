@@ -1,0 +1,61 @@
+/** The age key of `init --gitops` in the commands of the guides, with the real sops and age. */
+import { execFileSync } from "node:child_process";
+import { delimiter } from "node:path";
+import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
+import { blocks, commands, read, section } from "../documents";
+import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
+
+/** The build has a low priority, and waits for the lab's other builds. */
+const BUILD_TIMEOUT_MS = 7_200_000;
+const KEY = "~/.config/sops/age/PROJECT.agekey";
+
+/** What `init --gitops` leaves, and a backup for its key. */
+const FIRST_DAY = `mkdir -p ~/.config/sops/age gitops/apps
+age-keygen -o ${KEY}
+cp ${KEY} stack-secret
+sed -i "s/age1.*/$(age-keygen -y ${KEY})/" gitops/.sops.yaml
+echo backup | age -r "$(age-keygen -y ${KEY})" -o cluster.tar.gz.age`;
+const PULUMI = `pulumi() { [ "$1 $2 $3" = "config get ageKey" ] && cat stack-secret; }`;
+
+let programs: string[];
+let home: string;
+
+function sh(...lines: string[]): string {
+  const env = { HOME: home, PATH: [...programs, process.env["PATH"]].join(delimiter) };
+  const options = { cwd: home, env, encoding: "utf8", stdio: "pipe" } as const;
+  return execFileSync("bash", ["-ec", lines.join("\n")], options);
+}
+
+const blockWith = (page: string, language: string, text: string): string =>
+  blocks(read(`docs/${page}.md`), language).find((block) => block.includes(text)) ?? "false";
+const READ_SECRET = blockWith("getting-started", "sh", "sops -d");
+
+beforeAll(async () => {
+  programs = await Promise.all([ensureK0s(), ensureAddOn("flux")]);
+  home = treeOf({
+    "gitops/.sops.yaml": read("templates/site/gitops/.sops.yaml"),
+    "files.env": "NAME=value\n",
+    "dns.env": "token=value\n",
+  });
+  sh(FIRST_DAY, blockWith("first-app", "", "sops --encrypt"));
+}, BUILD_TIMEOUT_MS);
+afterAll(removeTrees);
+
+test("sops reads the secret of the first app, but only with the guide's variable", () => {
+  expect(sh(READ_SECRET)).toContain(`NAME: ${btoa("value")}`);
+  expect(() => sh(READ_SECRET.replace(/^export .*/, ""))).toThrow();
+});
+
+test("the token for HTTPS is encrypted under the name that the Issuer reads", () => {
+  sh(blockWith("apps", "", "sops --encrypt"));
+  expect(sh("cat gitops/apps/dns.sops.yaml")).toContain("token: ENC[");
+  expect(read("docs/apps.md")).toContain("apiTokenSecretRef: { name: dns, key: token }");
+});
+
+test("a new machine gets the key back, for sops and for a restore", () => {
+  sh("rm -r ~/.config", PULUMI, blockWith("recovery", "", "config get ageKey"));
+  expect(sh(READ_SECRET)).toContain("NAME:");
+  const words = commands(section("docs/recovery.md", "Restore the cluster")).flat();
+  const identity = words[words.indexOf("--identity") + 1] ?? "";
+  expect(sh(`age --decrypt --identity ${identity} cluster.tar.gz.age`)).toBe("backup\n");
+});
