@@ -236,7 +236,7 @@ function faults(yaml: string): string[] {
   }
 }
 
-/** The example of a single VM has a site of its own. Later steps need the edit of an earlier one. */
+/** The example of a single VM has a site of its own. A later step needs the earlier edit. */
 function siteFor(part: string): string {
   const [first = ""] = blocks(read(join("docs", "set-up.md")), "yaml");
   if (/^ {2}vm1:/m.test(part)) return first;

@@ -19,7 +19,7 @@ const editsOf = (title: string): unknown[] =>
   blocks(textOf(title), "yaml").map((block): unknown => parse(block));
 
 /** `init` states no endpoint for one controller. */
-const FIRST = { ...ONE, "cluster.api": undefined };
+const FIRST: Site = { ...ONE, "cluster.api": undefined };
 
 test("from one controller to three", async () => {
   const [address, controllers] = editsOf("From one controller to three");
