@@ -40,6 +40,7 @@ const OPERATIONS = [
   "setup/init",
   "setup/init/inventory",
   "deploy",
+  "backups",
   "backups/cluster",
   "backups/claims",
   "backups/volumes",

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 
 const OVERVIEW = `
 Examples:
-  pulumi-microvm init root@192.0.2.11     write a site for this host
+  pulumi-microvm init --gitops root@hv1   write a site for this host
   pulumi-microvm doctor                   list what is missing
   pulumi-microvm up                       create the VMs and the cluster
   pulumi-microvm kubeconfig               write the file for kubectl
@@ -59,7 +59,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   drain: ["hv2"],
   undrain: ["hv2"],
   "authorize-keys": [""],
-  backup: [""],
+  backup: ["--all", ""],
+  "backup setup": ["s3:https://s3.example.org/backups", "-n shop --yes"],
   "backup list": ["", "--json"],
   "backup fetch": ["-o prod.age", "20261218T235800Z.tar.gz.age"],
   "backup verify": ["prod.age --identity key.txt"],
@@ -91,12 +92,14 @@ const DATA_COMMANDS = `
   check    backup check FILE      claims check
   restore  backup restore FILE    claims restore CLAIM
 
+backup setup sets up both, and backup --all backs up both.
 After the loss of hosts or of the state, recover brings back both.`;
 
 /** By command: a text below its options. Each begins with an empty line. */
 export const HELP_NOTES: Readonly<Record<string, string>> = {
   backup: DATA_COMMANDS,
   claims: DATA_COMMANDS,
+  "backup setup": CREDENTIALS,
   "claims add-backups": CREDENTIALS,
 };
 

@@ -89,7 +89,7 @@ export class HypervisorHost extends pulumi.ComponentResource {
     this.registerOutputs({ output: this.output });
   }
 
-  /** The checked and claimed host. */
+  /** The host, checked and recorded as one of this stack. */
   get resource(): Hypervisor {
     return this.#resource;
   }

@@ -2,20 +2,33 @@
 import type { Command } from "commander";
 import type { RecoverFlags } from "../../operations/recover/command";
 import type { JsonFlag } from "../../operations/terminal/terminal";
+import { namespaceOption, storeAddressArgument } from "./claims";
 import type { CliContext } from "./invocation";
 
 export function addBackupCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
   const backups = program
     .command("backup")
-    .summary("back up the cluster now, without the data of apps")
+    .summary("set up backups, or back up the cluster now; with --all, also the PVCs")
     .description(
-      "make an encrypted backup of the cluster's objects and keys now. It omits the data of " +
-        "apps: `claims backup` saves that",
+      "make an encrypted backup of the cluster's objects and keys now. Only with --all, it also " +
+        "saves the data of apps",
     )
-    .action(async () => {
+    .option("--all", "also back up the PVCs, as `claims backup` does")
+    .action(async (flags: { all?: boolean }) => {
+      const { backUpEverything } = await import("../../operations/backups/all.js");
       const { backupCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await backupCommand(terminal, await shared()));
+      end(await (flags.all ? backUpEverything : backupCommand)(terminal, await shared()));
+    });
+  backups
+    .command("setup")
+    .description("set up daily backups of the cluster and the PVCs, make the first, and check them")
+    .addArgument(storeAddressArgument())
+    .addOption(namespaceOption())
+    .option("-y, --yes", "do not ask")
+    .action(async (address: string | undefined, flags: { namespace?: string[]; yes?: boolean }) => {
+      const { backupSetUpCommand } = await import("../../operations/setup/backups/setUp.js");
+      end(await backupSetUpCommand(terminal, address, await withStack(flags)));
     });
   backups
     .command("list")

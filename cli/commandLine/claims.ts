@@ -1,5 +1,5 @@
 /** The commands for backups of claims. */
-import { InvalidArgumentError } from "commander";
+import { Argument, InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
 import type { ClaimRestoreFlags } from "../../operations/backups/claims/command";
@@ -15,13 +15,9 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   const claims = program.command("claims").description("back up and restore the data of apps");
   claims
     .command("add-backups")
-    .description("add daily backups of claims and cluster, and their check, to the GitOps tree")
-    .argument("[address]", "s3:https://HOST/BUCKET or rest:https://HOST; only the first time")
-    .option(
-      "-n, --namespace <name>",
-      "once for each; default: those of the tree's apps that can have claims",
-      collectNamespace,
-    )
+    .description("only write the backups into the GitOps tree; `backup setup` begins with this")
+    .addArgument(storeAddressArgument())
+    .addOption(namespaceOption())
     .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
       const { addClaimBackupsCommand } =
         await import("../../operations/setup/backups/addBackups.js");
@@ -97,6 +93,15 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
       await reattachCommand(terminal, name, await withStack({ yes: false, ...flags }));
     });
 }
+
+export const storeAddressArgument = (): Argument =>
+  new Argument("[address]", "s3:https://HOST/BUCKET or rest:https://HOST; only the first time");
+
+export const namespaceOption = (): Option =>
+  new Option(
+    "-n, --namespace <name>",
+    "once for each; default: those of the tree's apps that can have PVCs",
+  ).argParser(collectNamespace);
 
 function collectNamespace(text: string, earlier: string[] = []): string[] {
   if (!NAMESPACE.test(text)) throw new InvalidArgumentError("It must be the name of a namespace.");

@@ -13,7 +13,7 @@ import {
 } from "../kube/volumes";
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
 import { resticRepository } from "./backends";
-import { BACKUP_GRACE_MS, nextScheduledRun } from "./cron";
+import { findJobWithoutRun, BACKUP_GRACE_MS, nextScheduledRun } from "./cron";
 import {
   divideClaimHistory,
   findUnrestoredSnapshot,
@@ -76,6 +76,8 @@ export interface ClaimBackups {
   outdated: string[];
   /** By namespace: a schedule that is invalid, or has no run. Absent if there are none. */
   neverRunning?: Record<string, string>;
+  /** By namespace: another job without a run, or why K8up has refused the Schedule. Absent: none. */
+  refused?: Record<string, string>;
   /** The claims that have backups, but no volume. Absent if there are none. */
   unbound?: string[];
   /** The claims whose restore has not ended. */
@@ -134,6 +136,12 @@ export async function observeClaimBackups(
   const neverRunning = schedules
     .filter(({ when }) => nextScheduledRun(when, now) === undefined)
     .map(({ namespace, when }) => [namespace, when] as const);
+  const refused = schedules.flatMap((one) => {
+    const idle = findJobWithoutRun(one, now);
+    if (idle?.job === "backup") return [];
+    const cause = idle ? `its ${idle.job} never runs at "${idle.when}"` : one.refusal;
+    return cause === undefined ? [] : [[one.namespace, cause] as const];
+  });
   return {
     claims: found,
     failed: failed.map(({ namespace }) => namespace),
@@ -149,6 +157,7 @@ export async function observeClaimBackups(
     ),
     outdated: schedules.filter((one) => one.isOutdated).map(({ namespace }) => namespace),
     ...(neverRunning.length > 0 && { neverRunning: Object.fromEntries(neverRunning) }),
+    ...(refused.length > 0 && { refused: Object.fromEntries(refused) }),
     ...(unbound.length > 0 && { unbound }),
     restoring: [...new Set(restoring)],
     withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],

@@ -34,6 +34,12 @@ const retention = z.object({
   keepYearly: count,
 });
 
+const job = z.object({ schedule: z.string().default("") });
+const condition = z.object({
+  type: z.string(),
+  status: z.string(),
+  message: z.string().default(""),
+});
 const schedule = z.object({
   metadata,
   spec: z.object({
@@ -41,19 +47,26 @@ const schedule = z.object({
     podSecurityContext: jsonMap.default({}),
     podConfigRef: jsonMap.optional(),
     resourceRequirementsTemplate: jsonMap.default({}),
-    backup: z
-      .object({ schedule: z.string().default("") })
-      .catchall(z.json())
-      .optional(),
-    prune: z.object({ retention: retention.prefault({}) }).optional(),
+    backup: job.catchall(z.json()).optional(),
+    prune: job.extend({ retention: retention.prefault({}) }).optional(),
+    check: job.optional(),
+    archive: job.optional(),
+    restore: job.optional(),
   }),
+  status: z.object({ conditions: z.array(condition).default([]) }).prefault({}),
 });
+
+export const SCHEDULED_JOBS = ["backup", "prune", "check", "archive", "restore"] as const;
 
 export interface BackupSchedule {
   namespace: string;
   created: string;
   /** `@daily-random`, or the five fields of cron. */
   when: string;
+  /** Of each of its jobs. If K8up refuses one, it may start none of them. */
+  times: { job: string; when: string }[];
+  /** Why K8up has refused it. */
+  refusal: string | undefined;
   backend: K8upBackend;
   /** The spec of the Backups that it makes, without the defaults of the operator. */
   backupSpec: JsonMap;
@@ -74,7 +87,7 @@ export async function listBackupSchedules(objects: ObjectApi): Promise<BackupSch
 
 /** Reads a Schedule of the cluster or of the tree. Undefined if it makes no backups. */
 export function parseBackupSchedule(object: unknown): BackupSchedule | undefined {
-  const { metadata, spec } = schedule.parse(object);
+  const { metadata, spec, status } = schedule.parse(object);
   if (spec.backup === undefined) return undefined;
   const { schedule: when, ...own } = spec.backup;
   const common = {
@@ -91,6 +104,11 @@ export function parseBackupSchedule(object: unknown): BackupSchedule | undefined
     namespace: metadata.namespace,
     created: metadata.creationTimestamp,
     when,
+    times: SCHEDULED_JOBS.flatMap((name) =>
+      spec[name] ? { job: name, when: spec[name].schedule } : [],
+    ),
+    refusal: status.conditions.find((one) => one.type === "Ready" && one.status === "False")
+      ?.message,
     backend,
     backupSpec,
     volumeNames: namedItems.parse(own["volumes"]).map(({ name }) => name),

@@ -63,13 +63,15 @@ const SHAPE = join(labSource, "install", "nixos-shape.sh");
 const FORGET_IDENTITY =
   'rm -f "$1"/etc/ssh/ssh_host_* "$1"/etc/resolv.conf "$1"/etc/hostname; : >"$1"/etc/machine-id';
 
+/** As arguments of mmdebstrap. */
+export const SUITE_OF_GUESTS = newestDirectory === undefined ? [SUITE] : NEWEST;
+
 export const debianRoot = (): Promise<string> => makeDebianRoot("hosts", PACKAGES);
 
 /** A cached root. The first call makes it, from mmdebstrap's default archive. */
 export function makeDebianRoot(machines: string, packages: readonly string[]): Promise<string> {
   const hooks = [hashOfFiles(GUEST), readFileSync(SHAPE, "utf8")];
-  const suite = newestDirectory === undefined ? [SUITE] : NEWEST;
-  const version = hashOf(...suite, FORGET_IDENTITY, ...hooks, ...packages);
+  const version = hashOf(...SUITE_OF_GUESTS, FORGET_IDENTITY, ...hooks, ...packages);
   const path = join(newestDirectory ?? cacheDirectory, `debian-${version}`);
   return makeOnce(path, (partial) =>
     step(`making the ${machines}' Debian root with mmdebstrap (takes 1 to 4 minutes)`, () =>
@@ -79,10 +81,12 @@ export function makeDebianRoot(machines: string, packages: readonly string[]): P
         "--variant=minbase",
         `--include=${packages.join(",")}`,
         // `test:newest` starts no QEMU guest.
-        ...(suite === NEWEST ? [] : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
+        ...(SUITE_OF_GUESTS === NEWEST
+          ? []
+          : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
         `--customize-hook=${SHAPE}`,
         `--customize-hook=${FORGET_IDENTITY}`,
-        ...suite,
+        ...SUITE_OF_GUESTS,
         partial,
       ]).then(() => undefined),
     ),
@@ -90,8 +94,8 @@ export function makeDebianRoot(machines: string, packages: readonly string[]): P
 }
 
 /** Unpacks a package and its dependencies into `root`, without running their scripts. */
-export async function extractPackage(name: string, root: string): Promise<void> {
-  await run(["mmdebstrap", "--quiet", "--variant=extract", `--include=${name}`, SUITE, root]);
+export async function extractPackage(name: string, root: string, suite = [SUITE]): Promise<void> {
+  await run(["mmdebstrap", "--quiet", "--variant=extract", `--include=${name}`, ...suite, root]);
 }
 
 /** Each runs a program of `root` with its loader and libraries, which the machine may lack. */

@@ -25,6 +25,7 @@ const SCENARIOS: Tests = {
     "lab/guides/firstWeek",
     "lab/gitops/bootstrap",
     "lab/networks/natAndIpv6",
+    "lab/pods/images",
   ),
   prepare: () => startLabs(LAB),
 };

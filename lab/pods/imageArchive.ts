@@ -73,14 +73,14 @@ export function dockerLayout({ layer, config }: LabImage, ...names: string[]): T
   };
 }
 
-/** The layout of Docker with containerd's store. Its index lists a platform that is left out. */
+/** The layout of Docker with containerd's store. Its index lists linux/386, which is left out. */
 export function ociLayout({ layer, config, manifest }: LabImage, name: string): TarFiles {
   const absent = ociDescriptor("manifest.v1+json", "absent");
   const platforms = JSON.stringify({
     schemaVersion: 2,
     manifests: [
       ociDescriptor("manifest.v1+json", manifest),
-      { ...absent, platform: { os: "linux", architecture: "s390x" } },
+      { ...absent, platform: { os: "linux", architecture: "386" } },
     ],
   });
   const annotations = { "org.opencontainers.image.ref.name": name };

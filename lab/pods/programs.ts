@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
 import { run } from "../../support/command";
 import { step } from "../../support/progress";
-import { SUITE, extractPackage } from "../install/debian";
+import { SUITE_OF_GUESTS, extractPackage } from "../install/debian";
 import { builtProgram } from "../install/goModule";
 import { kubernetesDirectory, makeSource } from "../kubernetes/ensure";
 import { KUBELETS, type Edition } from "../kubernetes/programs";
@@ -52,12 +52,12 @@ export async function ensurePodPrograms(edition: Edition = "required"): Promise<
 
 /** From the same Debian as the guests, which have the libraries of these programs. */
 function ensureRuntime(): Promise<string> {
-  const version = hashOf(SUITE, JSON.stringify(FROM_DEBIAN));
+  const version = hashOf(...SUITE_OF_GUESTS, JSON.stringify(FROM_DEBIAN));
   return makeOnce(join(kubernetesDirectory, `runtime-${version}`), (partial) =>
     step(`unpacking Debian's ${PACKAGES.join(", ")}`, async () => {
       const root = join(partial, "root");
       mkdirSync(partial);
-      await extractPackage(PACKAGES.join(","), root);
+      await extractPackage(PACKAGES.join(","), root, SUITE_OF_GUESTS);
       for (const [directory, files] of Object.entries(FROM_DEBIAN)) {
         mkdirSync(join(partial, directory));
         await run(["cp", "-L", "-t", join(partial, directory), ...files], { cwd: root });

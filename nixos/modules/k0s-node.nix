@@ -29,6 +29,7 @@ let
   cfg = config.k0s-node;
   node = config.networking.hostName;
   inherit (config.networking) proxy;
+  hasProxy = proxy.httpProxy != null || proxy.httpsProxy != null;
   inherit (config.systemd) services;
   inherit (config.networking) nftables;
   hasK0s = options ? services && options.services ? k0s;
@@ -453,6 +454,14 @@ in
     (mkIf (isController && cfg.backup.schedule != "none") {
       # It sends each backup to the store of the claims' backups, if the cluster has one.
       environment.systemPackages = [ pkgs.restic ];
+      # For restic alone, also in a backup that the provider starts: k0s-upload.sh.
+      environment.etc."k0s/backup-proxy" = mkIf hasProxy {
+        text = ''
+          HTTP_PROXY=${toString proxy.httpProxy}
+          HTTPS_PROXY=${toString proxy.httpsProxy}
+          NO_PROXY=${toString proxy.noProxy}
+        '';
+      };
       systemd.services.k0s-backup = {
         description = "Encrypted backup of the k0s cluster";
         after = [ "k0s.service" ];

@@ -36,7 +36,12 @@ import { exitCodeOfFailedPreview, makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 import { printUpResult } from "./result";
 
-type UpFlags = EngineTarget & { yes: boolean; takeOver?: boolean };
+interface UpFlags extends EngineTarget {
+  yes: boolean;
+  takeOver?: boolean;
+  /** Another command goes on afterwards, and reports the result. */
+  isStep?: boolean;
+}
 
 export function upCommand(
   terminal: Terminal,
@@ -73,7 +78,8 @@ async function planAndApply(
   const mustAsk = !flags.yes && !isPlanEmpty(plan);
   if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
   if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
-    await printUpResult(terminal, { flags, plan, run: plan, state: parseStackExport(exported) });
+    if (!flags.isStep)
+      await printUpResult(terminal, { flags, plan, run: plan, state: parseStackExport(exported) });
     return EXIT.done;
   }
   await requireSameState();
@@ -144,13 +150,14 @@ export async function askToApplyPlan(
  */
 export async function applyPlan(
   terminal: Terminal,
-  flags: EngineTarget,
+  flags: Omit<UpFlags, "yes">,
   args: readonly string[],
   plan: Reported,
   onStart?: OnPulumiStart,
 ): Promise<ExitCode> {
   const recording = await runPlan(terminal, { ...flags, args, onStart }, plan);
   if (recording.exitCode === 0) {
+    if (flags.isStep) return EXIT.done;
     // A step that needs the state tries again, and reports the error.
     const state = await readRecordedState(terminal, flags).catch(() => undefined);
     await printUpResult(terminal, { flags, plan, run: recording, state });

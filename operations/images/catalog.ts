@@ -53,6 +53,9 @@ export class ImageCatalog {
   /** By path. A layer has no value. */
   readonly parts = new Map<string, z.infer<typeof partSchema> | undefined>();
 
+  /** `stage`: the name that containerd gets for an image. */
+  constructor(private readonly stage: (name: string) => string) {}
+
   /** Records a file of the archive. Only a small one comes with its content. */
   add(path: string, content?: Buffer): void {
     const json = content && unlessThrown((): unknown => JSON.parse(content.toString()));
@@ -70,25 +73,30 @@ export class ImageCatalog {
     if (index === undefined) return undefined;
     const images = index.flatMap(({ Config, RepoTags, Layers }) =>
       (RepoTags ?? [])
-        .flatMap((tag) => fullName(tag) ?? [])
+        .flatMap((tag) => fullImageName(tag) ?? [])
         .map((name) => ({ name, platforms: this.platformIfComplete(Config, Layers ?? []) })),
     );
-    return { images, files: { "manifest.json": index } };
+    const staged = index.map((entry) => ({
+      ...entry,
+      RepoTags: (entry.RepoTags ?? []).flatMap((tag) => fullImageName(tag) ?? []).map(this.stage),
+    }));
+    return { images, files: { "manifest.json": staged } };
   }
 
-  /** containerd would keep a short name as it is, and the kubelet would not find that. */
   private listOci(): ImageListing | undefined {
     const index = ociIndex.safeParse(this.indexes.get("index.json")).data;
     if (index === undefined) return undefined;
-    const manifests = (index.manifests ?? []).flatMap(({ annotations, ...entry }) => {
+    const named = (index.manifests ?? []).flatMap(({ annotations, ...entry }) => {
       const stated = annotations[CONTAINERD_NAME] ?? annotations[OCI_NAME] ?? "";
       // The OCI's name may be only a tag.
-      const name = /[/:]/.test(stated) ? fullName(stated) : undefined;
+      const name = /[/:]/.test(stated) ? fullImageName(stated) : undefined;
       if (name === undefined) return [];
-      return { ...entry, annotations: { ...annotations, [CONTAINERD_NAME]: name } };
+      const staged = { ...annotations, [CONTAINERD_NAME]: this.stage(name) };
+      return { name, entry: { ...entry, annotations: staged } };
     });
-    const images = manifests.map((entry) => ({
-      name: entry.annotations[CONTAINERD_NAME],
+    const manifests = named.map(({ entry }) => entry);
+    const images = named.map(({ name, entry }) => ({
+      name,
       platforms: this.platformsBelow(blobPath(entry), MAX_INDEX_DEPTH),
     }));
     const layout = this.indexes.get("oci-layout") ?? {};
@@ -123,7 +131,7 @@ export const ociArchitecture = (machine: string): string =>
 const blobPath = ({ digest }: { digest: string }): string => `blobs/${digest.replace(":", "/")}`;
 
 /** Adds Docker's default registry and tag. Undefined for a text that is no name of an image. */
-function fullName(name: string): string | undefined {
+export function fullImageName(name: string): string | undefined {
   if (!/^\w[\w./:@-]*$/.test(name)) return undefined;
   const [, registry = "docker.io", path = name] =
     /^(localhost|[^/]*[.:][^/]*)\/(.+)$/.exec(name) ?? [];

@@ -1,15 +1,18 @@
 /** `pulumi-microvm images load FILE...`: puts images into the containerd of each worker. */
+import { listAllWorkloads } from "../../clients/apps/unready";
+import type { ObjectApi } from "../../clients/kube/objectClient";
 import { ownCommand } from "../../contract/commands";
 import { isWorker } from "../../contract/names";
-import { list } from "../../contract/plural";
+import { shortList, list } from "../../contract/plural";
 import { BYTES_PER_MIB, formatRoundedSize } from "../../contract/sizes";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import { withStackHosts } from "../stack/state";
 import { failUsage } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { fullImageName } from "./catalog";
 import { loadImageArchive } from "./load";
-import type { LoadedArchive } from "./load";
+import type { RoomMaking, LoadedArchive } from "./load";
 import { ArchiveSource } from "./source";
 import { openImageStore } from "./store";
 
@@ -23,16 +26,34 @@ export async function imagesLoadCommand(
     const logins = runningWorkers(terminal, hosts.pool, flags.stack).map(([name, member]) =>
       openImageStore(hosts.pool, hosts.context(prefix), name, member),
     );
+    const room: RoomMaking = {
+      listUsedImages: () => listUsedImages(hosts.pool.cluster().objects(hosts.context(prefix))),
+      onRemoved: (worker, names) =>
+        terminal.note(`${worker}: removed to make room: ${shortList(5, names)}`),
+    };
     try {
       const stores = await terminal.during("connecting to the workers", () => Promise.all(logins));
       for (const source of sources) {
-        const load = () => loadImageArchive(source, stores);
+        const load = () => loadImageArchive(source, stores, room);
         report(terminal, await terminal.during(() => progressText(source), load));
       }
     } finally {
       await Promise.allSettled(logins.map(async (login) => (await login).close()));
     }
   });
+}
+
+/** A workload without pods still needs its image, when it is scaled up or its time comes. */
+async function listUsedImages(objects: ObjectApi): Promise<Set<string>> {
+  const paths = ["/api/v1/pods", "/apis/batch/v1/jobs", "/apis/batch/v1/cronjobs"];
+  const lists = await Promise.all([
+    listAllWorkloads(objects),
+    ...paths.map((path) => objects.list(path)),
+  ]);
+  const specs = JSON.stringify(lists.flat().map(({ spec }) => spec));
+  return new Set(
+    [...specs.matchAll(/"image":"([^"]+)"/g)].flatMap(([, name = ""]) => fullImageName(name) ?? []),
+  );
 }
 
 function runningWorkers(terminal: Terminal, pool: HostPool, stack: string) {

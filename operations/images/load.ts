@@ -5,8 +5,10 @@ import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { BYTES_PER_MIB, formatRoundedSize } from "../../contract/sizes";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
+import { listImageLeftovers, listSupersededBuilds, stagedImageName } from "./builds";
 import type { ArchivedImage } from "./catalog";
 import { relayImageArchive } from "./relay";
+import type { ImageArchiveChecks } from "./relay";
 import type { ArchiveSource } from "./source";
 import type { ImageStore, ImageStoreFacts } from "./store";
 
@@ -26,9 +28,24 @@ interface Target extends ImageStoreFacts {
 /** By default, the kubelet evicts pods if less of the disk of the images is free. */
 const KUBELET_RESERVE = 0.15;
 
+/** For a worker that lacks room. */
+export interface RoomMaking {
+  /** The images that the pods and the workloads of the cluster name. */
+  listUsedImages(): Promise<ReadonlySet<string>>;
+  onRemoved(worker: string, names: readonly string[]): void;
+}
+
+interface Load {
+  source: ArchiveSource;
+  targets: Target[];
+  room: RoomMaking;
+  timeMs: number;
+}
+
 export async function loadImageArchive(
   source: ArchiveSource,
   stores: readonly ImageStore[],
+  room: RoomMaking,
 ): Promise<LoadedArchive> {
   const targets = await Promise.all(
     stores.map(async (store): Promise<Target> => {
@@ -36,30 +53,47 @@ export async function loadImageArchive(
       return { ...(await store.survey()), store, input, isSkipped: false };
     }),
   );
-  const images = [...new Set((await send(source, targets)).map(({ name }) => name))];
-  const loaded = targets.filter(({ isSkipped }) => !isSkipped);
-  await Promise.all(loaded.map(({ store }) => store.pin(images)));
-  const skipped = targets.filter(({ isSkipped }) => isSkipped);
-  return { images, workers: workerNames(loaded), skipped: workerNames(skipped) };
+  const timeMs = Date.now();
+  try {
+    const images = [
+      ...new Set((await send({ source, targets, room, timeMs })).map(({ name }) => name)),
+    ];
+    const loaded = targets.filter(({ isSkipped }) => !isSkipped);
+    await Promise.all(loaded.map(({ store }) => store.adopt(images, timeMs)));
+    await Promise.all(stores.map((store) => removeLeftovers(store, timeMs)));
+    const skipped = targets.filter(({ isSkipped }) => isSkipped);
+    return { images, workers: workerNames(loaded), skipped: workerNames(skipped) };
+  } catch (error) {
+    // The cause matters more. A later load removes what stays.
+    await Promise.allSettled(stores.map((store) => removeLeftovers(store, timeMs)));
+    throw error;
+  }
 }
+
+const removeLeftovers = async (store: ImageStore, timeMs: number): Promise<unknown> =>
+  store.remove(listImageLeftovers(await store.list(), timeMs));
 
 const workerNames = (targets: readonly Target[]): string[] =>
   targets.map(({ store }) => store.name);
 
 /** The first failure ends all transfers. */
-async function send(source: ArchiveSource, targets: Target[]): Promise<ArchivedImage[]> {
+async function send(load: Load): Promise<ArchivedImage[]> {
+  const { source, targets, timeMs } = load;
   const output = pack();
   // The relay reports the cause of a failure.
   distribute(output, targets).catch(() => undefined);
   const imports = targets.map((target) =>
-    target.store.import(target.input).catch((error: unknown) => {
+    target.store.import(target.input, target.platform).catch((error: unknown) => {
       if (!target.isSkipped) throw error;
     }),
   );
-  const relayed = relayImageArchive(source, output, {
-    size: (size) => requireRoom(source.name, size, targets),
+  const checks: ImageArchiveChecks = {
+    size: (size) => requireRoom(load, size),
     images: (images) => skipOtherPlatforms(source.name, images, targets),
-  });
+  };
+  const relayed = relayImageArchive(source, output, checks, (name) =>
+    stagedImageName(name, timeMs),
+  );
   try {
     const [images] = await Promise.all([relayed, ...imports]);
     return images;
@@ -91,18 +125,33 @@ async function writeUnlessClosed(input: PassThrough, chunk: unknown): Promise<vo
 }
 
 /** containerd keeps each layer twice: as it has arrived, and unpacked. */
-function requireRoom(file: string, bytes: number, targets: readonly Target[]): void {
+async function requireRoom(load: Load, bytes: number): Promise<void> {
   const neededMiB = Math.ceil((2 * bytes) / BYTES_PER_MIB);
-  const full = targets.flatMap(({ store, freeMiB, diskMiB }) => {
-    const roomMiB = Math.max(0, Math.floor(freeMiB - KUBELET_RESERVE * diskMiB));
-    return neededMiB > roomMiB ? `${store.name} has room for ${formatRoundedSize(roomMiB)}` : [];
-  });
+  const lacksRoom = (target: Target): boolean => roomMiB(target) < neededMiB;
+  await Promise.all(load.targets.filter(lacksRoom).map((target) => makeRoom(load, target)));
+  const full = load.targets
+    .filter(lacksRoom)
+    .map((target) => `${target.store.name} has room for ${formatRoundedSize(roomMiB(target))}`);
   if (full.length === 0) return;
   throw new CliError(
-    `${file} needs at least ${formatRoundedSize(neededMiB)}, but ${list(full)}`,
+    `${load.source.name} needs at least ${formatRoundedSize(neededMiB)}, but ${list(full)}`,
     EXIT.failed,
     `Enlarge the volume of /var in the site, or remove images: ${DOCS}/images.md#remove-an-image`,
   );
+}
+
+const roomMiB = ({ freeMiB, diskMiB }: Target): number =>
+  Math.max(0, Math.floor(freeMiB - KUBELET_RESERVE * diskMiB));
+
+async function makeRoom({ room, timeMs }: Load, target: Target): Promise<void> {
+  const { store } = target;
+  const superseded = listSupersededBuilds(await store.list(), await room.listUsedImages());
+  // A part of the archive is on the disk by now, so only the difference counts.
+  const before = await store.survey();
+  await store.remove(superseded);
+  if (superseded.length > 0) room.onRemoved(store.name, superseded);
+  await removeLeftovers(store, timeMs);
+  target.freeMiB += Math.max(0, (await store.survey()).freeMiB - before.freeMiB);
 }
 
 function skipOtherPlatforms(file: string, images: readonly ArchivedImage[], targets: Target[]) {

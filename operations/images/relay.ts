@@ -3,14 +3,15 @@
  *
  * Only the end of a stream tells what it holds: `docker save` writes layers, then manifest.json.
  * containerd registers nothing without that index, and collects the layers again. So the layers
- * pass at once, and the index follows only after the images are accepted. A wrong or cut archive
- * then cannot replace a good image of the same name.
+ * pass at once, and the index follows only after the images are accepted. It has other names for
+ * them, until each worker has unpacked them: `stagedImageName` of builds.ts.
  */
 import { posix } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { pipeline } from "node:stream/promises";
 import { extract } from "tar-stream";
 import type { Pack } from "tar-stream";
+import { ProviderError } from "../../base/errors";
 import { BYTES_PER_MIB } from "../../contract/sizes";
 import { CliError, errorText, failUsage } from "../terminal/errors";
 import { ImageCatalog, isImageIndexFile } from "./catalog";
@@ -21,7 +22,7 @@ import type { ArchiveSource } from "./source";
 /** Each can throw a `CliError` to refuse the archive. */
 export interface ImageArchiveChecks {
   /** Before each file: the size of the files so far, including this one. */
-  size: (bytes: number) => void;
+  size: (bytes: number) => Promise<void>;
   images: (images: readonly ArchivedImage[]) => void;
 }
 
@@ -36,9 +37,11 @@ export async function relayImageArchive(
   source: ArchiveSource,
   output: Pack,
   checks: ImageArchiveChecks,
+  stage: (name: string) => string,
 ): Promise<ArchivedImage[]> {
-  const catalog = await relayParts(source, output, checks).catch((error: unknown) => {
-    if (error instanceof CliError) throw error;
+  const catalog = new ImageCatalog(stage);
+  await relayParts(source, output, checks, catalog).catch((error: unknown) => {
+    if (error instanceof CliError || error instanceof ProviderError) throw error;
     const cause = errorText(error).replace(/\. Maybe .*/, "");
     return failUsage(`${source.name} is no complete image archive: ${cause}`, SAVE_IMAGE_REMEDY);
   });
@@ -53,8 +56,8 @@ async function relayParts(
   source: ArchiveSource,
   output: Pack,
   checks: ImageArchiveChecks,
-): Promise<ImageCatalog> {
-  const catalog = new ImageCatalog();
+  catalog: ImageCatalog,
+): Promise<void> {
   const entries = extract();
   // Its error also ends the loop.
   pipeline(source.read(), entries).catch(() => undefined);
@@ -68,14 +71,13 @@ async function relayParts(
       continue;
     }
     if (catalog.parts.size >= MAX_PARTS) throw new Error(`it has over ${MAX_PARTS} files`);
-    checks.size((bytes += size));
+    await checks.size((bytes += size));
     const content = size <= MAX_JSON_BYTES ? await buffer(entry) : undefined;
     catalog.add(name, content);
     if (isImageIndexFile(name)) entry.resume();
     else if (type === "symlink") output.entry({ name, type, linkname });
     else await pipeline(content === undefined ? entry : [content], output.entry({ name, size }));
   }
-  return catalog;
 }
 
 function requireImages(file: string, listing: ImageListing | undefined): ImageListing {

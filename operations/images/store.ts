@@ -11,6 +11,8 @@ import type { Parameters } from "../../clients/ssh/script";
 import type { ClusterMember } from "../../contract/resources/config";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import { CliError, EXIT } from "../terminal/errors";
+import { loadedLabel, parseImageList, stagedImageName } from "./builds";
+import type { StoredImage } from "./builds";
 import { ociArchitecture } from "./catalog";
 
 export interface ImageStoreFacts {
@@ -22,9 +24,11 @@ export interface ImageStoreFacts {
 export interface ImageStore {
   name: string;
   survey(): Promise<ImageStoreFacts>;
-  import(archive: Readable): Promise<unknown>;
-  /** Keeps the kubelet from collecting these images. */
-  pin(names: readonly string[]): Promise<unknown>;
+  list(): Promise<StoredImage[]>;
+  import(archive: Readable, platform: string): Promise<unknown>;
+  /** Gives the images that the load of `timeMs` has staged their names, and pins them. */
+  adopt(names: readonly string[], timeMs: number): Promise<unknown>;
+  remove(names: readonly string[]): Promise<unknown>;
   close(): void;
 }
 
@@ -56,11 +60,16 @@ export async function openImageStore(
   return {
     name,
     survey: async () => parseSurvey(name, await ask({ step: "survey" })),
-    import: (input) => {
-      const run = scriptRun({ step: "import" }, IMPORT_SECONDS);
+    list: async () => parseImageList(await ask({ step: "list" })),
+    import: (input, platform) => {
+      const run = scriptRun({ step: "import", platform }, IMPORT_SECONDS);
       return runBulkScript(name, target, { ...run, data: { input } });
     },
-    pin: (names) => ask({ step: "pin", names: names.join(" ") }),
+    adopt: (names, timeMs) => {
+      const pairs = names.map((one) => `${stagedImageName(one, timeMs)}=${one}`);
+      return ask({ step: "name", names: pairs.join(" "), label: loadedLabel(timeMs) });
+    },
+    remove: async (names) => names.length > 0 && ask({ step: "remove", names: names.join(" ") }),
     close: () => client.end(),
   };
 }

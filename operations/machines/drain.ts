@@ -1,6 +1,7 @@
 /** `pulumi-microvm drain HOST` and `undrain HOST`: before and after manual work on a hypervisor. */
 import { hasReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
+import { printForeignCordons } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
@@ -48,7 +49,9 @@ export function runUndrain(terminal: Terminal, host: string, flags: StackFlags):
   return onHost(terminal, host, flags, async (wanted) => {
     const names = await terminal.during(`undraining ${host}`, wanted.undrain);
     const said =
-      names.length === 0 ? `${host} was not drained` : `not drained any more: ${names.join(", ")}`;
+      names.length === 0
+        ? `${host} has no drain to undo`
+        : `not drained any more: ${names.join(", ")}`;
     terminal.print(said);
   });
 }
@@ -59,7 +62,8 @@ function onHost(
   flags: StackFlags,
   work: (wanted: Drain, stackHosts: StackHosts) => Promise<void>,
 ): Promise<void> {
-  return withStackHosts(terminal, flags, async (stackHosts, { config: { cluster: config } }) => {
+  return withStackHosts(terminal, flags, async (stackHosts, state) => {
+    const config = state.config.cluster;
     await stackHosts.refusePendingMoves();
     const wanted = stackHosts.drainOf(host, (line) => terminal.note(`${host}: ${line}`));
     if (wanted === undefined) {
@@ -68,5 +72,6 @@ function onHost(
       throw new CliError(`no member of a cluster runs on ${host}`, EXIT.usage, remedy);
     }
     await work(wanted, stackHosts);
+    await printForeignCordons(terminal, stackHosts.context(state.prefix), wanted.members);
   });
 }

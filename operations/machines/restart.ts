@@ -5,7 +5,7 @@ import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { watchState } from "../pulumi/stacks";
-import { clusterIdentityInState } from "../stack/cluster";
+import { printForeignCordons, clusterIdentityInState } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
@@ -54,6 +54,7 @@ export async function restartCommand(
       await readAgain(stackHosts, context, plan);
       await carryOut(terminal, (urn) => ({ ...contextOf(urn), signal }), plan);
     });
+    if (hasMembers) await printForeignCordons(terminal, context, names);
     return EXIT.done;
   });
 }

@@ -1,6 +1,10 @@
 /** The cluster of a stack, for commands that do something to it. */
+import { vmHostName } from "../../base/clusterConfig";
+import { DRAINED } from "../../clients/k0s/observed";
 import { ownCommand } from "../../contract/commands";
+import { errorText } from "../../contract/errors";
 import type { Context } from "../../provider/lifecycle/resource";
+import { isCordonedByOthers } from "../../provider/rollout/drain";
 import { resourceToken, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
@@ -69,4 +73,24 @@ export function noClusterError(): CliError {
     EXIT.failed,
     `Set \`cluster\` and the roles of its members in the site, and run: ${ownCommand("up")}`,
   );
+}
+
+/** Names each of these members that somebody has cordoned by hand. Our commands leave that so. */
+export async function printForeignCordons(
+  terminal: Terminal,
+  context: Context,
+  members: readonly string[],
+): Promise<void> {
+  const cluster = context.pool.cluster();
+  const seen = await cluster.observeAgain(context).catch((error: unknown) => {
+    terminal.note(`warning: whether a node stays cordoned is unknown: ${errorText(error)}`);
+  });
+  for (const member of members) {
+    const node = seen?.nodes.get(vmHostName(cluster.config, member));
+    if (node === undefined || !isCordonedByOthers(node) || DRAINED in node.annotations) continue;
+    terminal.print(
+      `${node.name} was cordoned by hand, and stays so. To let it take pods again:\n` +
+        `  kubectl uncordon ${node.name}`,
+    );
+  }
 }

@@ -129,6 +129,7 @@ export class StackHosts extends StackObserver {
     const underLock = (command: string, work: typeof drainHost): Promise<string[]> =>
       pool.clusterLock.hold(call, (own) => work({ ...wanted, call: own }), `${command} ${host}`);
     return {
+      members: members.map(({ name }) => name),
       /** Why the cluster cannot work without this host. */
       refusals: () =>
         rebootQuorumRefusals(wanted.cluster.config, host).map((one) => blockerAndRemedy(one).what),

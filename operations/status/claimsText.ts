@@ -4,6 +4,7 @@ import { isSeenToBeGone } from "../../clients/apps/localData";
 import type { DailyCheck } from "../../clients/k8up/dailyCheck";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
+import { ownCommand } from "../../contract/commands";
 import { list, plural, shortList } from "../../contract/plural";
 import type { AppsStatus } from "../../provider/survey/apps";
 import {
@@ -81,10 +82,7 @@ const listNamespaces = (rows: readonly ClaimRow[]): string[] => [
 ];
 
 const addBackups = (namespaces: readonly string[]): string =>
-  claimsSubcommand(
-    "add-backups",
-    namespaces.map((name) => `-n ${name}`),
-  );
+  ownCommand(["backup setup", ...namespaces.map((name) => `-n ${name}`)].join(" "));
 
 /** The lines below the table: how the claims without a backup get one. They are no findings. */
 export function adviseOnMissingBackups(apps: AppsStatus): string[] {

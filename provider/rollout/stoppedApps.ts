@@ -3,20 +3,22 @@ import { z } from "zod";
 import { vmHostName } from "../../base/clusterConfig";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { parsePod } from "../../clients/kube/objects";
-import type { KubeLabels } from "../../clients/kube/objects";
+import type { KubeNode, NodeTaint } from "../../clients/kube/objects";
 import { mountedClaims, allowsNode } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { getOrCreate } from "../../contract/collections";
+import { toleratesTaint } from "../../contract/names";
 import type { ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
 import type { ClusterConfig } from "../../contract/resources/config";
+import { isCordonedByOthers } from "./drain";
 import type { MemberDowntime } from "./planOutages";
 
 export interface PodPlacement {
   pods: readonly KubeObject[];
   volumes: readonly PersistentVolume[];
   /** By the name of the node. */
-  nodes: ReadonlyMap<string, { labels: KubeLabels }>;
+  nodes: ReadonlyMap<string, KubeNode>;
 }
 
 const placedPod = z.object({
@@ -31,7 +33,8 @@ const ADD_ON_NAMESPACES = ["kube-system", "flux-system", "openebs", "rook-ceph"]
 
 /**
  * Lists the apps that lose all their ready pods in a downtime. It is no scheduler: it knows local
- * volumes and a pod that selects its node by name, but no affinities, taints or free memory.
+ * volumes, cordons, taints and a pod that selects its node by name, but neither
+ * affinities nor free memory.
  */
 export function predictStoppedApps(
   config: Pick<ClusterConfig, "members">,
@@ -51,7 +54,13 @@ export function predictStoppedApps(
       if (!pods.every(isDown)) return [];
       const reasons = pods.flatMap((pod) => whyUnmovable(pod, nodesOf(workers), placement) ?? []);
       if (reasons.length < pods.length) return [];
-      return { name, occasions: reasons.map((reason) => `${when} (${reason})`) };
+      const barriers = pods.map((pod) => whatBarsReturn(pod, nodesOf(down), placement));
+      const afterwards = barriers.includes(undefined) ? [] : barriers.slice(0, 1);
+      const occasions = [
+        ...reasons.map((reason) => `${when} (${reason})`),
+        ...afterwards.map((remedy = "") => `afterwards, until you ${remedy}`),
+      ];
+      return { name, occasions };
     }),
   );
   return mergeOutages(outages);
@@ -75,17 +84,58 @@ function appName(pod: KubeObject): string {
 function whyUnmovable(
   pod: KubeObject,
   targets: readonly string[],
-  { volumes, nodes }: PodPlacement,
+  placement: PodPlacement,
 ): string | undefined {
   if (targets.length === 0) return "no other worker";
+  const near = targets.filter((node) => reachesVolumes(pod, node, placement));
+  if (near.length === 0) return "a local volume";
+  if (parsePod(pod).pinnedTo !== undefined) return "a nodeSelector";
+  const isBarred = near.every((node) => findBarrier(pod, placement.nodes.get(node)) !== undefined);
+  return isBarred ? "no other worker takes it" : undefined;
+}
+
+/**
+ * What the user must do before a pod that cannot move meanwhile starts again. Undefined if one of
+ * the nodes that were down takes it.
+ */
+function whatBarsReturn(
+  pod: KubeObject,
+  down: readonly string[],
+  placement: PodPlacement,
+): string | undefined {
+  const own = placedPod.parse(pod).spec.nodeName;
+  const others = parsePod(pod).pinnedTo === undefined ? down : [];
+  const barriers = [own, ...others.filter((node) => reachesVolumes(pod, node, placement))].map(
+    (node) => findBarrier(pod, placement.nodes.get(node)),
+  );
+  return barriers.includes(undefined) ? undefined : barriers[0];
+}
+
+function reachesVolumes(pod: KubeObject, node: string, { volumes, nodes }: PodPlacement): boolean {
   const claims = mountedClaims(pod);
   const isOwn = ({ spec: { claimRef }, status }: PersistentVolume): boolean =>
     status.phase === "Bound" &&
     claimRef.namespace === pod.metadata.namespace &&
     claims.includes(claimRef.name);
   const affinities = volumes.filter(isOwn).flatMap(({ spec }) => spec.nodeAffinity ?? []);
-  const reachesVolumes = (node: string): boolean =>
-    affinities.every((affinity) => allowsNode(affinity, nodes.get(node)?.labels ?? {}));
-  if (!targets.some(reachesVolumes)) return "a local volume";
-  return parsePod(pod).pinnedTo === undefined ? undefined : "a nodeSelector";
+  return affinities.every((affinity) => allowsNode(affinity, nodes.get(node)?.labels ?? {}));
+}
+
+const CORDON: NodeTaint = {
+  key: "node.kubernetes.io/unschedulable",
+  value: "",
+  effect: "NoSchedule",
+};
+/** Kubernetes and Cilium remove these taints themselves. */
+const PASSING_TAINT = /^node\.(kubernetes|cilium)\.io\//;
+
+/** A running pod stays on a node that would not take it again. Returns the remedy for that. */
+function findBarrier(pod: KubeObject, node: KubeNode | undefined): string | undefined {
+  if (node === undefined) return undefined;
+  const { tolerations } = parsePod(pod);
+  const bars = (taint: NodeTaint): boolean =>
+    taint.effect !== "PreferNoSchedule" && !tolerations.some((one) => toleratesTaint(one, taint));
+  if (isCordonedByOthers(node) && bars(CORDON)) return `uncordon ${node.name}`;
+  const taint = node.taints.find((one) => !PASSING_TAINT.test(one.key) && bars(one));
+  return taint && `remove the taint ${taint.key} from ${node.name}`;
 }

@@ -44,14 +44,16 @@ take_init_lease() {
 
 # K8up runs `init` at the start of each pod, and ignores the error of an existing repository.
 init_alone() {
-  local holder=$HOSTNAME.$RANDOM$RANDOM code=0
+  local holder=$HOSTNAME.$RANDOM$RANDOM code=0 end
   timeout 30 "$RESTIC" cat config --no-lock "${@:2}" &>/dev/null && return
   if ! take_init_lease "$holder"; then
     echo "the lease for init is unavailable; waiting a random time instead" >&2
     sleep $((RANDOM % 60))
   fi
+  # BusyBox's timeout returns the exit code of the program, so only the clock shows the limit.
+  end=$((SECONDS + INIT_SECONDS))
   timeout "$INIT_SECONDS" "$RESTIC" "$@" || code=$?
-  ((code < 124)) || echo "Fatal: the store has not answered for $INIT_SECONDS s" >&2
+  ((code == 0 || SECONDS < end)) || echo "Fatal: the store has not answered for $INIT_SECONDS s" >&2
   set_holder /spec/holderIdentity "$holder" ""
   return "$code"
 }

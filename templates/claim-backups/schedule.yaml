@@ -1,5 +1,5 @@
 # Flux applies this directory in each namespace that has backups. After an edit, run
-# `pulumi-microvm claims add-backups`: it passes the store and the times on to the daily check, and
+# `pulumi-microvm backup setup`: it passes the store and the times on to the daily check, and
 # gives each job the volume restic-wrapper.
 apiVersion: k8up.io/v1
 kind: Schedule

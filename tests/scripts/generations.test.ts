@@ -1,5 +1,5 @@
 /** Which generations of a host's system `up` deletes. */
-import { readdirSync, rmSync, symlinkSync } from "node:fs";
+import { mkdirSync, readdirSync, readlinkSync, rmSync, symlinkSync } from "node:fs";
 import { system } from "./operations";
 import { Sandbox } from "./sandbox";
 
@@ -60,4 +60,14 @@ test("none is deleted while the boot loader cannot be written", () => {
   const toplevel = box.path("store", "s7");
   expect(box.run("system-default", system(box, { toplevel })).code).toBe(1);
   expect(generations()).toEqual([1, 2, 3, 4, 5, 6, 7]);
+});
+
+test("a VM of the owner keeps its system when the generation that has installed it goes", () => {
+  const vm = box.path("microvms", "own");
+  mkdirSync(vm, { recursive: true });
+  link("microvms/own/current", "runner");
+  deploy(2, 3, 4, 5, 6, 7);
+  expect(generations()).not.toContain(2);
+  const root = (name: string) => readlinkSync(box.path("gcroots", "microvm", name));
+  expect([root("own"), root("booted-own")]).toEqual([`${vm}/current`, `${vm}/booted`]);
 });

@@ -24,8 +24,7 @@ export async function runDailyCheck(work: ClaimWork): Promise<BackupCheckResult>
     throw new ProviderError(
       "input",
       "the cluster has no daily check of its backups",
-      `Run ${ownCommand("claims add-backups")} and ${ownCommand("up")}, and wait until Flux has ` +
-        "applied it.",
+      `To add it: ${ownCommand("backup setup")}`,
     );
   }
   call.status(DOING);

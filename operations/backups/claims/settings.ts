@@ -62,9 +62,7 @@ export const noScheduleError = (namespace?: string): ProviderError =>
   new ProviderError(
     "input",
     `the cluster has no schedule for backups${namespace ? ` in the namespace ${namespace}` : ""}`,
-    `If the tree has one, run ${ownCommand("up")}, and wait until Flux has applied it. ` +
-      "Otherwise: " +
-      ownCommand(`claims add-backups${namespace ? ` -n ${namespace}` : ""}`),
+    `To add one: ${ownCommand(`backup setup${namespace ? ` -n ${namespace}` : ""}`)}`,
   );
 
 /** Empty if the chart of K8up is not installed. */

@@ -13,7 +13,7 @@ import type { TreeObject } from "../../../gitops/tree/objects";
 import { CliError, EXIT } from "../../terminal/errors";
 import { installRemedy } from "../../terminal/programs";
 
-const NO_REPOSITORY = 10;
+export const NO_REPOSITORY = 10;
 /** restic would try a silent store for 15 minutes. */
 const OPEN_MS = 60_000;
 
@@ -67,6 +67,23 @@ async function readTreeEntry(
   return textAt(object, "stringData", key) || Buffer.from(data, "base64").toString();
 }
 
+/** The variables of restic, without credentials. Throws if this machine has no restic. */
+export function resticEnvironment(repository: string, cache: string): NodeJS.ProcessEnv {
+  if (findProgram("restic") === undefined) {
+    throw new CliError("restic is not on PATH", EXIT.failed, installRemedy("restic"));
+  }
+  // The user's own variables may be those of Pulumi's state.
+  const others = Object.entries(process.env).filter(([name]) => !/^(AWS|RESTIC)_/.test(name));
+  return { ...Object.fromEntries(others), RESTIC_REPOSITORY: repository, RESTIC_CACHE_DIR: cache };
+}
+
+/** The first line of restic's errors. If a time limit ends it, it complains about the signal. */
+export const resticCause = (stderr: string): string =>
+  stderr
+    .split("\n")
+    .find((line) => line.trim() && !/signal .* received|context canceled/.test(line)) ??
+  "the store does not answer";
+
 /** Reads a repository, and takes no lock in it. */
 export class ResticReader {
   private constructor(
@@ -84,17 +101,8 @@ export class ResticReader {
     if (access === undefined) {
       throw new CliError(`only K8up's pods reach the backups of ${namespace}`, EXIT.failed);
     }
-    if (findProgram("restic") === undefined) {
-      throw new CliError("restic is not on PATH", EXIT.failed, installRemedy("restic"));
-    }
     const directory = mkdtempSync(join(scratch, "restic-"));
-    // The user's own variables may be those of Pulumi's state.
-    const others = Object.entries(process.env).filter(([name]) => !/^(AWS|RESTIC)_/.test(name));
-    const env: NodeJS.ProcessEnv = {
-      ...Object.fromEntries(others),
-      RESTIC_REPOSITORY: access.repository,
-      RESTIC_CACHE_DIR: directory,
-    };
+    const env = resticEnvironment(access.repository, directory);
     for (const { variable, ...entry } of access.credentials) {
       const value = await readTreeEntry(objects, namespace, entry);
       if (value === "") continue;
@@ -124,7 +132,6 @@ export class ResticReader {
     const { code, stdout, stderr } = await runProgram("restic", ["--no-lock", ...args], options);
     if (code === 0) return stdout;
     if (code === NO_REPOSITORY) return undefined;
-    const cause = stderr.trim().split("\n")[0] || "the store does not answer";
-    throw new CliError(`${this.repository} cannot be read: ${cause}`, EXIT.failed);
+    throw new CliError(`${this.repository} cannot be read: ${resticCause(stderr)}`, EXIT.failed);
   }
 }

@@ -23,6 +23,7 @@ import type { GitOpsTreeModel } from "../../../site/gitops/model";
 import { failUsage } from "../../terminal/errors";
 import { readIfExists } from "../init/repository";
 import {
+  refuseJobsWithoutRun,
   generateCheckObjects,
   generateNamespaceObjects,
   generateOperatorObjects,
@@ -44,7 +45,7 @@ const OPERATOR = "k8up";
 const ACCESS = "backup-store";
 const CHECK = "backup-check";
 const LIST_HEAD =
-  "# K8up, and the namespaces that it backs up. `pulumi-microvm claims add-backups` adds\n" +
+  "# K8up, and the namespaces that it backs up. `pulumi-microvm backup setup` adds\n" +
   "# new ones. When you remove a namespace, remove its Kustomization here, and run it again.\n";
 
 /** The kustomization.yaml of a directory. Without one, Flux applies all files there. */
@@ -65,8 +66,15 @@ export interface BackupFilesRequest {
   ping: string | undefined;
 }
 
-/** The new texts by path, each after the files that it refers to. The user's edits stay. */
-export async function planBackupFiles(request: BackupFilesRequest): Promise<Map<string, string>> {
+export interface PlannedBackupFiles {
+  /** The new texts by path, each after the files that it refers to. */
+  files: Map<string, string>;
+  /** In plain text. Undefined if the tree keeps those that it has. */
+  credentials: Record<string, string> | undefined;
+}
+
+/** The user's edits stay. */
+export async function planBackupFiles(request: BackupFilesRequest): Promise<PlannedBackupFiles> {
   const { tree, store, env } = request;
   const paths = backupFilePaths(tree);
   const requireStore = (): BackupStore =>
@@ -77,11 +85,14 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Map<
   };
   const schedule = readIfExists(paths.schedule);
   if (schedule !== undefined && store !== undefined) refuseOtherStore(paths.schedule, store);
+  refuseJobsWithoutRun(paths.schedule, schedule ?? "");
   update(paths.namespaceObjects, generateNamespaceObjects());
   const renewed = schedule ? renewBackupSchedule(schedule) : newBackupSchedule(requireStore());
   update(paths.schedule, renewed);
-  if (!existsSync(paths.credentials)) {
-    const credentials = readStoreCredentials(requireStore(), env);
+  const credentials = existsSync(paths.credentials)
+    ? undefined
+    : readStoreCredentials(requireStore(), env);
+  if (credentials !== undefined) {
     const names = { name: BACKUP_SECRET_NAME };
     files.set(
       paths.credentials,
@@ -106,7 +117,7 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Map<
     if (index === undefined) continue;
     update(index, withResource(files.get(index) ?? readFileSync(index, "utf8"), basename(file)));
   }
-  return files;
+  return { files, credentials };
 }
 
 const place = z.object({ s3: z.unknown().optional(), local: z.unknown().optional() });
@@ -122,7 +133,7 @@ function refuseOtherStore(file: string, store: BackupStore): void {
   );
 }
 
-const listedNamespaces = (list: string): string[] =>
+export const listedNamespaces = (list: string): string[] =>
   parseAllDocuments(list)
     .filter((one) => one.getIn(["metadata", "name"]) !== ACCESS)
     .map((one) => one.getIn(["spec", "targetNamespace"]))

@@ -1,10 +1,19 @@
 /** The texts of the manifests that the backups of claims need in the GitOps tree. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { isMap, isNode, isSeq, parseAllDocuments, parseDocument, stringify } from "yaml";
+import {
+  LineCounter,
+  isMap,
+  isNode,
+  isSeq,
+  parseAllDocuments,
+  parseDocument,
+  stringify,
+} from "yaml";
 import type { Document } from "yaml";
-import { longestBackupAgeMs } from "../../../clients/k8up/cron";
-import { parseBackupSchedule } from "../../../clients/k8up/objects";
+import { shownPath } from "../../../base/project";
+import { CRON_SYNTAX, findJobWithoutRun, longestBackupAgeMs } from "../../../clients/k8up/cron";
+import { SCHEDULED_JOBS, parseBackupSchedule } from "../../../clients/k8up/objects";
 import { resticKeepOptions } from "../../../clients/k8up/retention";
 import { describeStoreAccess } from "../../../clients/k8up/storeAccess";
 import { assembleScript } from "../../../clients/ssh/script";
@@ -15,6 +24,7 @@ import {
   RESTIC_WRAPPER,
   STOPPED_MEMBERS_SETTING,
 } from "../../../contract/claimBackups";
+import { failUsage } from "../../terminal/errors";
 import { packageRoot } from "../init/pin";
 import { k8upBackend } from "./store";
 import type { BackupStore } from "./store";
@@ -24,7 +34,6 @@ export const WITHOUT_SUBSTITUTION = { "kustomize.toolkit.fluxcd.io/substitute": 
 
 const GENERATED_HEAD = "# Do not edit: the command `claims add-backups` replaces this file.\n";
 const WRAPPER_VARIABLES = `${RESTIC_WRAPPER}-env`;
-const K8UP_JOBS = ["backup", "prune", "check", "archive", "restore"];
 const DEADLINE = ["spec", "backup", "activeDeadlineSeconds"];
 /** The deadline that 0.10.0 wrote. It ends a first backup of 108 GB at 20 Mbit/s. */
 const SHORT_DEADLINE_SECONDS = 43200;
@@ -140,7 +149,7 @@ function extendDeadline(schedule: Document): void {
 }
 
 function addWrapper(schedule: Document): void {
-  const jobs = K8UP_JOBS.map((job) => ["spec", job]).filter((path) => schedule.hasIn(path));
+  const jobs = SCHEDULED_JOBS.map((job) => ["spec", job]).filter((path) => schedule.hasIn(path));
   const volume = { name: RESTIC_WRAPPER, configMap: { name: RESTIC_WRAPPER, defaultMode: 0o555 } };
   for (const job of jobs) addOnce(schedule, [...job, "volumes"], volume);
   const ofBackend = {
@@ -161,4 +170,21 @@ function addOnce(document: Document, path: string[], item: object): void {
   if (JSON.stringify(present).includes(`"${RESTIC_WRAPPER}`)) return;
   if (isSeq(list)) list.add(document.createNode(item));
   else document.setIn(path, document.createNode([present, item].flat()));
+}
+
+/** Throws if K8up would refuse a time in the text of a schedule, or never reach it. */
+export function refuseJobsWithoutRun(file: string, text: string): void {
+  const lineCounter = new LineCounter();
+  for (const document of parseAllDocuments(text, { lineCounter })) {
+    const schedule = document.get("kind") === "Schedule" && parseBackupSchedule(document.toJS());
+    const idle = schedule && findJobWithoutRun(schedule, SAMPLE_DAY);
+    // Flux fills in a variable later.
+    if (!idle || idle.when.includes("${")) continue;
+    const node = document.getIn(["spec", idle.job, "schedule"], true);
+    const { line } = lineCounter.linePos((isNode(node) ? node : document).range?.[0] ?? 0);
+    failUsage(
+      `${shownPath(file)}:${line}: K8up would never start the ${idle.job} at "${idle.when}"`,
+      `Write ${CRON_SYNTAX}, or @daily-random.`,
+    );
+  }
 }

@@ -22,7 +22,7 @@ export function parseBackupStore(address: string): BackupStore {
   if (address.includes("@")) {
     failUsage(
       "the address must not contain credentials, because it is committed as plain text",
-      `Remove them, and set the variables that ${ownCommand("claims add-backups --help")} lists.`,
+      `Remove them, and set the variables that ${ownCommand("backup setup --help")} lists.`,
     );
   }
   // The address has no character that YAML, Flux or Kubernetes would expand.

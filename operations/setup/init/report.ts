@@ -148,7 +148,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
       ? []
       : [
           "Nothing backs up the cluster and your data yet. To add daily backups, with an alarm:\n" +
-            indentLines([commandFor(remaining, "claims add-backups s3:https://HOST/BUCKET")]),
+            indentLines([commandFor(remaining, "backup setup s3:https://HOST/BUCKET")]),
         ]),
     ...(copies?.keyFile === undefined
       ? []

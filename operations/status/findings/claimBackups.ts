@@ -1,4 +1,5 @@
 /** Finds the backups of claims that fail, or are overdue. Pure. */
+import { CRON_SYNTAX } from "../../../clients/k8up/cron";
 import type { ClaimBackups } from "../../../clients/k8up/health";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { EXCLUDE_CLAIM_REMEDY } from "../../../clients/k8up/obstacles";
@@ -44,7 +45,16 @@ export function findClaimBackupFaults({ apps }: ObservedStack, now: number): Sta
       backupFault(
         name,
         `The schedule "${when}" in ${name} never makes a backup.`,
-        "Set spec.backup.schedule of its Schedule to five fields of cron, and run up.",
+        "Correct spec.backup.schedule of its Schedule, and run up.",
+        `K8up takes ${CRON_SYNTAX}.`,
+      ),
+    ),
+    ...Object.entries(backups.refused ?? {}).map(([name, cause]) =>
+      backupFault(
+        name,
+        `K8up cannot follow the Schedule in ${name}:\n${cause}`,
+        "Correct that Schedule in the tree, and run up.",
+        `K8up takes ${CRON_SYNTAX}.`,
       ),
     ),
     ...backups.withFormerSnapshots.map((name) =>

@@ -25,7 +25,7 @@ export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFi
     found.push(asFault("backup", "upkeep of the backups", what, remedy));
   }
   if (job === undefined && !hasStore) {
-    const remedy = `To add that: ${ownCommand("claims add-backups")}`;
+    const remedy = `To add that: ${ownCommand("backup setup")}`;
     return [...found, asNote("backup", CHECK, "No daily check reads the backups.", remedy)];
   }
   const faults = (result?.faults ?? []).filter((one) => !isSuperseded(one, stack, now));
@@ -34,7 +34,7 @@ export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFi
   found.push(...faults.map(explainCheckFault));
   if (job === undefined) {
     const what = `The CronJob of the daily ${CHECK} is missing.`;
-    const remedy = `To bring it back, run this and up: ${ownCommand("claims add-backups")}`;
+    const remedy = `To bring it back: ${ownCommand("backup setup")}`;
     found.push(asFault("backup", CHECK, what, remedy));
   } else if (isOverdue(job, result?.time, now)) {
     const since = formatSnapshotTime(result?.time ?? job.created);
@@ -78,7 +78,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         `backups of ${claim}`,
         `${claim} has no fresh backup: ${cause}`,
         `To make one, or see the cause: ${ownCommand(`claims backup ${namespace}`)}`,
-        `After an edit of the schedule or the namespaces: ${ownCommand("claims add-backups")}`,
+        `After an edit of the schedule or the namespaces: ${ownCommand("backup setup")}`,
       );
     case "replaced":
       return asFault(
@@ -105,7 +105,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "backup",
         `backups of ${claim}`,
         `Nothing backs up ${claim}: ${cause}`,
-        `To change that, run this and up: ${ownCommand(`claims add-backups -n ${namespace}`)}`,
+        `To change that: ${ownCommand(`backup setup -n ${namespace}`)}`,
         'If it needs no backup, give it the annotation k8up.io/backup: "false".',
       );
     case "member":
@@ -121,8 +121,8 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "backup",
         "backup of the cluster",
         `The cluster's backup is in the store, but the pruning of older ones has failed: ${cause}`,
-        "If the store is append-only, remove prune from schedule.yaml, and run this and up:",
-        ownCommand("claims add-backups"),
+        "If the store is append-only, remove prune from schedule.yaml, and run:",
+        ownCommand("backup setup"),
         `To try again: ${ownCommand("backup")}`,
       );
     case "wiped":
@@ -147,7 +147,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "backup",
         CHECK,
         `The backups are good, but the call of your URL has failed: ${cause}`,
-        `For another URL, export BACKUP_PING_URL, and run: ${ownCommand("claims add-backups")}`,
+        `For another URL, export BACKUP_PING_URL, and run: ${ownCommand("backup setup")}`,
         AGAIN,
       );
     case "broken":

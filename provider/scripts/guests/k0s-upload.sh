@@ -3,7 +3,13 @@
 # prunes the older ones there. They have their own repository: the index of the claims' repository
 # could exceed the memory of a controller, and their prune would have to wait for a long backup.
 
-kube() { run_k0s 60 kubectl --namespace=k8up "$@"; }
+BACKUP_PROXY=/etc/k0s/backup-proxy
+
+# Only restic may use the proxy.
+kube() (
+  unset HTTP_PROXY HTTPS_PROXY
+  run_k0s 60 kubectl --namespace=k8up "$@"
+)
 
 # upload_backup SECONDS: sends the backup that archive_k0s has made, and records the result.
 upload_backup() {
@@ -26,7 +32,18 @@ upload_backup() {
   [ -z "$upload_fault$prune_fault" ]
 }
 
-first_error_of() { grep -m 1 . "$upload_directory/$1" || echo "restic has timed out"; }
+first_error_of() {
+  without_interruption <"$upload_directory/$1" | grep -m 1 . || echo "restic has timed out"
+}
+
+# The module k0s-node writes networking.proxy into this file, one NAME=VALUE on each line. A unit
+# does not get the variables of a login.
+use_proxy() {
+  [ -e "$BACKUP_PROXY" ] || return 0
+  while IFS='=' read -r proxy_name proxy_value; do
+    export "$proxy_name=$proxy_value"
+  done <"$BACKUP_PROXY"
+}
 
 # If the API does not answer, the daily check finds that the backup is missing.
 wants_upload() {
@@ -51,6 +68,7 @@ send_backup() {
   open_store "$upload_directory" || return
   identity=$(cluster_identity) || return
   export RESTIC_REPOSITORY="$store.cluster" RESTIC_CACHE_DIR="$upload_directory"
+  use_proxy
   ensure_repository || return
   # It removes only the locks of processes that have died.
   timeout 60 restic unlock </dev/null || return

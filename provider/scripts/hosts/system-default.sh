@@ -10,6 +10,20 @@ install_boot_entries() {
     "Check the boot loader (is /boot full?), then run up again."
 }
 
+# microvm.nix installs the owner's VMs with `updateFlake` once, and makes no GC root for them. Only
+# an old generation then keeps their systems. These are the roots that its command `microvm` makes.
+root_other_vms() {
+  for link in "$MICROVMS"/*/current; do
+    [ -L "$link" ] || continue
+    vm=$(basename "${link%/current}")
+    [ ! -L "$GCROOTS/microvm/$vm" ] || continue
+    journal "adding GC roots for the VM $vm"
+    mkdir -p "$GCROOTS/microvm"
+    set_link "$GCROOTS/microvm/booted-$vm" "$MICROVMS/$vm/booted"
+    set_link "$GCROOTS/microvm/$vm" "$link"
+  done
+}
+
 # Deletes our own old generations and their boot entries, so that Nix can collect their systems.
 # Call it after the default has changed: until then, any of them may be the default.
 delete_old_generations() {
@@ -21,6 +35,7 @@ delete_old_generations() {
     esac
   done)
   [ -n "$old" ] || return 0
+  root_other_vms
   journal "deleting our old generations of the system:$old"
   # shellcheck disable=SC2086
   nix-env --profile "$PROFILES/system" --delete-generations $old ||

@@ -138,17 +138,31 @@ check_claims() {
     read_back check --read-data-subset="$share/$READ_DAYS"
 }
 
+# explain_answer FILE: says why a monitor has not taken a call that it has answered with success.
+# It never quotes the answer, which may repeat the URL.
+explain_answer() {
+  local answer=''
+  [[ ! -e $1 ]] || answer=$(head -c 2000 "$1" | tr -d '[:space:]\000' | tr '[:upper:]' '[:lower:]')
+  case $answer in
+    'ok(notfound)'*) echo "the monitor has no check with this URL" ;;
+    'ok(ratelimited)'*) echo "the monitor has ignored the call, because it gets too many" ;;
+    'ok('* | '{'*'"ok":false'*) echo "the monitor has refused the call" ;;
+    '<!doctypehtml'* | '<html'*) echo "it leads to a web page, and not to the monitor's check" ;;
+  esac
+}
+
 # The Secret has the URL under the name of its stack. So no copy and no other stack finds it.
 call_url() {
-  local url stack code=0 status
+  local url stack code=0 status refusal
   stack=$(jq --raw-output .data.stack "$work/settings")
   url=$(read_entry secret backup-ping "$stack")
   [[ -n $url ]] || return 0
   # The URL stays out of the arguments, and out of the messages of curl.
   status=$(printf 'url = "%s"\n' "$url" | curl --config - --globoff --silent --fail --location \
-    --max-time 20 --retry 3 --output /dev/null --write-out '%{http_code}') || code=$?
+    --max-time 20 --retry 3 --output "$work/answer" --write-out '%{http_code}') || code=$?
   if ((code == 0)); then
-    is_called=true
+    refusal=$(explain_answer "$work/answer")
+    if [[ -z $refusal ]]; then is_called=true; else fault ping "$refusal"; fi
   elif [[ $status == 000 ]]; then
     fault ping "curl has exited with $code"
   else

@@ -44,12 +44,21 @@ END
   return 1
 }
 
+# Filters the errors of restic. If a time limit ends it, it complains about the signal instead.
+without_interruption() { grep -v -e 'signal .* received' -e 'context canceled' || true; }
+
 # probe_repository: prints its configuration, or returns 10 if it does not exist. restic would try a
-# silent store for 15 minutes.
+# silent store for 15 minutes. Only the clock shows that the limit has ended it, because BusyBox's
+# timeout returns the exit code of the program.
 probe_repository() {
+  probe_seconds=${OPEN_SECONDS:-60}
+  probe_end=$(($(date +%s) + probe_seconds))
   probe_code=0
-  timeout "${OPEN_SECONDS:-60}" restic cat config --no-lock || probe_code=$?
-  [ "$probe_code" -lt 124 ] || echo "the store does not answer" >&2
+  { probe_errors=$(timeout "$probe_seconds" restic cat config --no-lock 2>&1 >&3); } 3>&1 ||
+    probe_code=$?
+  [ "$probe_code" != 0 ] || return 0
+  printf '%s\n' "$probe_errors" | without_interruption >&2
+  [ "$(date +%s)" -lt "$probe_end" ] || echo "the store does not answer" >&2
   return "$probe_code"
 }
 

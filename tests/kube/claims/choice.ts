@@ -129,7 +129,7 @@ export function testChoiceOfSnapshot() {
     await space.addClaim("data", TEN_FILES);
     await space.backUp();
     expect((await space.status()).findings).toBe("");
-    expect((await space.status()).advice).toMatch(/claims add-backups .*-n old-tree/);
+    expect((await space.status()).advice).toMatch(/backup setup .*-n old-tree/);
     await hideFiles(space, "data");
     expect(await space.backUp(1)).toContain("restic could not read 6 files");
 

@@ -24,7 +24,8 @@ const TOKEN = "0f6c-secret-token";
 const calls: string[] = [];
 const monitor = createServer((request, response) => {
   calls.push(request.url ?? "");
-  response.writeHead(request.url?.includes("deleted") ? 404 : 200).end();
+  if (request.url?.includes("silent")) return;
+  response.writeHead(request.url?.includes("deleted") ? 404 : 200).end("OK");
 });
 let shop: BackupNamespace;
 
@@ -245,7 +246,7 @@ export function testDailyCheck() {
     const text = await expectAlarm(
       /checked\/data.*the newest in the store[^]*checked\/newer.*has none/,
     );
-    expect(text).toMatch(/unlisted\/data.*\n.*add-backups -n unlisted\n.*k8up.io\/backup/);
+    expect(text).toMatch(/unlisted\/data.*\n.*backup setup -n unlisted\n.*k8up.io\/backup/);
     expect(text).not.toMatch(/unlisted\/gitea|checked\/cache/);
     expect(text.match(/(?<=the member )\w+/g)).toEqual(["kc2", "kw2"]);
     // The next good day shows that these do not count.
@@ -257,6 +258,17 @@ export function testDailyCheck() {
     await setCredentials({ AWS_SECRET_ACCESS_KEY: "wrong" });
     await expectAlarm(/cannot open the store.*signature/);
     await setCredentials();
+    await applyCronJob(1);
+  });
+
+  test("a silent store is named as that", async () => {
+    const path = "/api/v1/namespaces/k8up/configmaps/backup-store";
+    const { data } = z.object({ data: z.looseObject({}) }).parse(await backups.objects.get(path));
+    const { port } = z.object({ port: z.number() }).parse(monitor.address());
+    await applyCronJob(1, 1);
+    await setSettings({ repository: `rest:http://127.0.0.1:${port}/silent` });
+    expect(await expectClaims("check", 5)).toContain("open the store: the store does not answer\n");
+    await setSettings(data);
     await applyCronJob(1);
   });
 

@@ -3,9 +3,17 @@
  * and the S3 server are real, and the manifests are those of `claims add-backups`. Pods are
  * processes: pods.ts. Each test has its own namespace and repository: namespace.ts.
  */
-import { spawn } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
-import { copyFileSync, mkdirSync, mkdtempSync, openSync, rmSync, writeFileSync } from "node:fs";
+import {
+  symlinkSync,
+  copyFileSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { parseAllDocuments } from "yaml";
@@ -20,6 +28,7 @@ import type { Terminal } from "../../../operations/terminal/terminal";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { withoutCommandMarks } from "../../../contract/commands";
+import { debianRoot } from "../../../lab/install/debian";
 import { THRIFTY_GO } from "../../../lab/kubernetes/apiServer";
 import { ensureK8up, ensureRestic } from "../../../lab/kubernetes/backupPrograms";
 import { ensureKubernetes } from "../../../lab/kubernetes/ensure";
@@ -109,6 +118,13 @@ class BackupCluster {
     for (const [name, ensure] of Object.entries(sources)) {
       copyFileSync(join(await ensure(), name), join(programs, name));
     }
+    // K8up's image is Alpine, so its other programs are those of BusyBox.
+    const applets = join(programs, "busybox");
+    mkdirSync(applets);
+    const busybox = join(applets, "busybox");
+    copyFileSync(join(await debianRoot(), "usr/bin/busybox"), busybox);
+    const names = execFileSync(busybox, ["--list"], { encoding: "utf8" }).trim().split("\n");
+    for (const name of names) if (name !== "busybox") symlinkSync("busybox", join(applets, name));
     return programs;
   }
 

@@ -242,10 +242,11 @@ class ProcessPod {
     ].flat();
   }
 
-  private async variables({ env, envFrom }: Container) {
+  private async variables({ image, env, envFrom }: Container) {
+    const applets = image.includes("k8up") ? "/usr/local/bin/busybox:" : "";
     const all: Record<string, string> = {
       ...THRIFTY_GO,
-      PATH: "/usr/local/bin:/usr/bin:/usr/sbin",
+      PATH: `${applets}/usr/local/bin:/usr/bin:/usr/sbin`,
       HOME: "/",
       TZ: "UTC",
       KUBERNETES_SERVICE_HOST: "127.0.0.1",

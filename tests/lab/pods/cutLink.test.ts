@@ -39,12 +39,11 @@ soakDescribe("a cut link", () => {
     await up();
     // The old cluster will need K8up's operator on its side of the cut.
     await kubectl("kc1", "cordon kw1");
-    await site.addBackups();
-    await up();
+    const setUpBackups = await site.prepareBackups();
+    await ok(setUpBackups());
     await kubectl("kc1", "uncordon kw1");
     await callApp(`${SHOP}/add/apples`);
-    await ok(program("claims", "backup"));
-    await ok(program("backup"));
+    await ok(program("backup", "--all"));
     await callApp(`${SHOP}/add/unsaved`);
     oldVolume = await kubectl("kc1", "-n shop get pvc data -o jsonpath={.spec.volumeName}");
     site.addApp(

@@ -3,12 +3,12 @@
  * controller has died. The kubelet, containerd, K8up, restic and the S3 server are real. The tests
  * build on each other.
  */
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, ok, on, prepareStack, program, resultOf, until } from "../lab";
+import { bootId, failing, ok, on, prepareStack, program, resultOf, until } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { expectPodRunsLoadedImage } from "./loadedImage";
@@ -52,7 +52,7 @@ async function expectShopOfBackup() {
   expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
   expect(await describeFiles()).toBe(filesAtBackup);
   expect(await callApp(`${SHOP}/add/figs`)).toBe([...ITEMS, "figs"].join(" "));
-  expect(await callApp(HELLO)).toBe("Good morning! This is visit 3.\n");
+  expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
 }
 
 test("one up leads to apps that answer, and that write to their claims", async () => {
@@ -73,35 +73,44 @@ test("one up leads to apps that answer, and that write to their claims", async (
 
 test("a pod runs an image that images load has brought", () => expectPodRunsLoadedImage());
 
-test("an up adds backups, changes an answer, and restarts the worker with its data", async () => {
-  const boot = await bootId("kw2");
-  const added = await site.addBackups();
-  site.edit("apps/hello.yaml", "Hello from the lab!", "Good morning!");
-  await site.set(MORE_MEMORY);
-  await ok(program("up", "--yes"));
-  expect(await bootId("kw2")).not.toBe(boot);
-  expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
-  expect(await callApp(SHOP)).toBe(ITEMS.join(" "));
-  expectScreen("docs/backups.md", "add-backups", added.slice(added.indexOf("The claims in")));
+let setUpBackups: Awaited<ReturnType<PodSite["prepareBackups"]>>;
+
+test("backup setup commits nothing for a wrong key", async () => {
+  setUpBackups = await site.prepareBackups();
+  const schedule = join(site.gitOps.tree, "claim-backups/lab/namespace/schedule.yaml");
+  const refused = await failing(setUpBackups(undefined, "BACKUP_SECRET_KEY=wrong"));
+  expect(refused).toMatch(/cannot be used; nothing was committed:\n.*(signature|Access Denied)/);
+  expect(existsSync(schedule)).toBe(false);
 });
 
-test("claims backup saves each claim", async () => {
+test("backup setup deploys an edit, saves the cluster and each claim, and checks", async () => {
   filesAtBackup = await describeFiles();
   expect(new Set(filesAtBackup.match(/^\w{64}/gm)).size).toBe(2 * ITEMS.length);
   for (const app of ["notes", "cache"]) await inApp(app, "echo saved >/data/text");
-  const text = await resultOf("claims", "backup");
-  for (const claim of CLAIMS) expect(text).toContain(`${claim} is backed up`);
-  // If this row is there at the end, the data has not come from the backup.
-  expect(await callApp(`${SHOP}/add/too-late`)).toContain("too-late");
+  const boot = await bootId("kw2");
+  site.edit("apps/hello.yaml", "Hello from the lab!", "Good morning!");
+  await site.set(MORE_MEMORY);
+  const result = setUpBackups();
+  await ok(result);
+  const { stdout } = await result;
+  for (const claim of CLAIMS) expect(stdout).toContain(`${claim} is backed up`);
+  expect(await countPings()).toBe(1);
+  // The worker has restarted with its data.
+  expect(await bootId("kw2")).not.toBe(boot);
+  expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
+  // If the new row is there at the end, the data has not come from the backup.
+  expect(await callApp(`${SHOP}/add/too-late`)).toBe([...ITEMS, "too-late"].join(" "));
   await inApp("notes", "echo newer >/data/text");
-  expectScreen("docs/backups.md", "claims-backup", text);
+  expectScreen("docs/backups.md", "setup", stdout.slice(stdout.search(/^\w+\.tar\.gz\.age/m)));
 });
 
-test("the timer sends the cluster's backup to the store, and the check calls the URL", async () => {
+test("the timer sends the cluster's backup to the store", async () => {
+  const readResult = () =>
+    kubectl("kc1", "-n k8up get cm cluster-backup-result -o jsonpath={.data}");
+  const before = await readResult();
   await on("kc1", "systemctl start k0s-backup || { journalctl -u k0s-backup; false; }");
-  expect(await countPings()).toBe(0);
-  expectScreen("docs/backups.md", "check", await resultOf("claims", "check"));
-  expect(await countPings()).toBe(1);
+  expect(await readResult()).toContain('"fault":""');
+  expect(await readResult()).not.toBe(before);
 });
 
 test("no secret of the stack or key of the cluster is in a plain state, log or file", async () => {
@@ -224,4 +233,10 @@ soakTest("without a backup of the cluster, a new one gets the data of the claims
   expect(await caFingerprint("kc1")).not.toBe(ca);
   await expectShopOfBackup();
   expect(await inApp("notes", "cat /data/text")).toBe("newest");
+});
+
+soakTest("backup setup continues when it is repeated, and backup --all saves both", async () => {
+  expect(await ok(setUpBackups())).toMatch(/The tree needs no change[^]*Your URL was called/);
+  expectScreen("docs/backups.md", "all", await resultOf("backup", "--all"));
+  expectScreen("docs/backups.md", "check", await resultOf("claims", "check"));
 });

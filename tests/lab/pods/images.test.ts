@@ -75,6 +75,47 @@ soakDescribe("the images of a copy", () => {
     expect(await outputOfImage(CONTROLLER, "shop:pr-17")).toBe("new");
   });
 
+  test("an archive of containerd's own exporter loads, with one of its platforms", async () => {
+    const name = "docker.io/library/shop:pr-17";
+    const exporter = `k0s ctr images export --local --platform linux/amd64 /var/shop.tar ${name}`;
+    const text = await on(WORKER, `${exporter} && base64 /var/shop.tar && rm /var/shop.tar`);
+    await ok(loadFromPipe(dockerLayout(await makeLabImage("between"), name)));
+    const file = join(project.root, "exported.tar");
+    writeFileSync(file, Buffer.from(text, "base64"));
+    await ok(load(file));
+    expect(await outputOfImage(CONTROLLER, "shop:pr-17")).toBe("new");
+  });
+
+  test("a corrupt layer replaces no image, and leaves nothing", async () => {
+    const image = await makeLabImage("intact");
+    const corrupt = Buffer.from(
+      image.layer.toString("latin1").replace("intact", "broken"),
+      "latin1",
+    );
+    for (const layout of [dockerLayout, ociLayout]) {
+      const files = Object.entries(layout(image, "shop:pr-17"));
+      const damaged = files.map(
+        ([path, one]) => [path, one === image.layer ? corrupt : one] as const,
+      );
+      expect(await failing(loadFromPipe(Object.fromEntries(damaged)))).toContain("did not import");
+    }
+    expect(await outputOfImage(CONTROLLER, "shop:pr-17")).toBe("new");
+    expect(await on(WORKER, "k0s ctr images list -q")).not.toContain("staged.invalid");
+  });
+
+  test.each(["one tag", "a tag for each"])(
+    "a day of builds needs no clean-up: %s",
+    async (tags) => {
+      const name = (build: number) => (tags === "one tag" ? "day:dev" : `day:${build}`);
+      for (let build = 1; build <= 6; build++) {
+        const content = Buffer.concat([Buffer.from(`${tags} ${build}`), Buffer.alloc(5 * 2 ** 20)]);
+        await ok(loadFromPipe(dockerLayout(await makeLabImage(content), name(build))));
+      }
+      await ok(loadFromPipe(dockerLayout(await makeLabImage("last"), name(7))));
+      expect(await outputOfImage(CONTROLLER, name(7))).toBe("last");
+    },
+  );
+
   test("a full worker says so, also while it unpacks, and takes the next image", async () => {
     const large = await makeLabImage(Buffer.alloc(80 * 2 ** 20));
     expect(await failing(loadFromPipe(dockerLayout(large, "large:1")))).toContain("has room for");

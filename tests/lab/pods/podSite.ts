@@ -1,6 +1,6 @@
 /** The site of `npm run lab` with real pods, for scenarios. It has no Ceph, which saves time. */
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { checkout } from "../../../lab/paths";
 import { ensureBackupPrograms, provideK8up } from "../../../lab/pods/backups";
 import { useRealPods } from "../../../lab/pods/choice";
@@ -8,12 +8,13 @@ import { ensurePodPrograms } from "../../../lab/pods/programs";
 import { readLabSite } from "../../../lab/stack/site";
 import { ensureGitOpsRepository } from "../../../lab/standIns/gitops";
 import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../lab/standIns/objectStore";
+import { readBackupTemplate } from "../../../operations/setup/backups/manifests";
 import { useCluster } from "../cluster";
 import { PASSWORD } from "../flux";
 import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
 import { CHARTS, OPERATOR } from "../guides/templateCharts";
 import { terminate } from "../kill";
-import { MAIN, STACK, STACK_NAME, awaitBuilt, execute, start, until } from "../lab";
+import { MAIN, STACK, STACK_NAME, awaitBuilt, execute, lab, start, until } from "../lab";
 import type { Started } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -92,8 +93,8 @@ export class PodSite {
     this.edit("apps/kustomization.yaml", /$/, `  - ${name}.yaml\n`);
   }
 
-  /** Starts an S3 server, and runs `claims add-backups` for it. Flux gets the lab's chart. */
-  async addBackups(...options: string[]): Promise<string> {
+  /** Starts an S3 server and a monitor. Returns a function that runs `backup setup` for them. */
+  async prepareBackups() {
     const { id, secret } = OBJECT_STORE_KEY;
     const { command } = await objectStoreCommand(this.gitOps.directory, STORE, BUCKET);
     const root = [`ROOT_ACCESS_KEY_ID=${id}`, `ROOT_SECRET_ACCESS_KEY=${secret}`];
@@ -104,10 +105,18 @@ export class PodSite {
       `BACKUP_PING_URL=${MONITOR}/ping`,
     ];
     await this.serve(MONITOR, "node", "--eval", MONITOR_PROGRAM);
-    const words = ["claims", "add-backups", `s3:http://${STORE}/${BUCKET}`, ...options];
-    const text = await execute("env", ...keys, process.execPath, MAIN, STACK, ...words);
-    this.edit("claim-backups/lab/operator/k8up.yaml", /url: https:\S+/, `url: ${CHARTS}`);
-    return text;
+    // The command keeps this file, so Flux gets the lab's chart.
+    const operator = join(this.gitOps.tree, "claim-backups/lab/operator/k8up.yaml");
+    mkdirSync(dirname(operator), { recursive: true });
+    writeFileSync(
+      operator,
+      readBackupTemplate("k8up.yaml").replace(/url: https:\S+/, `url: ${CHARTS}`),
+    );
+    this.gitOps.commit("Take the chart of K8up from the lab");
+    return (address = `s3:http://${STORE}/${BUCKET}`, ...variables: string[]) => {
+      const words = ["backup", "setup", address, "--yes"];
+      return lab(["exec", "env", ...keys, ...variables, process.execPath, MAIN, STACK, ...words]);
+    };
   }
 
   loseClusterBackups(): void {

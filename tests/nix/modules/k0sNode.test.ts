@@ -171,6 +171,18 @@ describe("k0s-node", () => {
     expect(unit("controller", more)["environment"]).toEqual({});
   });
 
+  test("a controller has the proxy of the system for the upload of its backups", () => {
+    const file = (more: string) => {
+      const backup = `k0s-node.backup = { schedule = "daily"; recipients = [ "age1a" ]; };`;
+      const system = `t.k0sNode ${node("controller", `{ ${backup} ${more} }`)}`;
+      return evaluate(`(${system}).environment.etc."k0s/backup-proxy".text or null`);
+    };
+    expect(file(`networking.proxy.httpsProxy = "http://p:2";`)).toBe(
+      "HTTP_PROXY=\nHTTPS_PROXY=http://p:2\nNO_PROXY=\n",
+    );
+    expect(file("")).toBeNull();
+  });
+
   test("a controller restarts k0s with its configuration, a worker does not", () => {
     const triggers = (role: string, more = "") => unit(role, more)["restartTriggers"];
     const more = '{ k0s-node.apiNames = [ "k8s.example.org" ]; }';

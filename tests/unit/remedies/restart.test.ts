@@ -2,6 +2,7 @@
 import { errorText } from "../../../base/errors";
 import { KubeClient } from "../../../clients/kube/client";
 import { planRestart, restartVms } from "../../../operations/machines/restartVms";
+import { printForeignCordons } from "../../../operations/stack/cluster";
 import { Api } from "../../k0s/api";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
@@ -39,6 +40,18 @@ test("controllers restart in turn, then drained workers, and the preview is empt
   expect(events).toEqual(["kc1", "kc3", "kw1 (kw1 cordoned)", "kw2 (kw2 cordoned)"]);
   expect(plan?.clusterLines[0]).toMatch(/^1\. kc1 .*healthy controllers 3 -> 2 -> 3 of 3/);
   await operator.expectEmptyPreview(site);
+});
+
+test("a worker that was cordoned by hand stays so, and is named afterwards", async () => {
+  const operator = await operatorOf(members("kc1", "kw1", "kw2"));
+  const { nodes } = operator.machines.api;
+  Object.assign(nodes.get("kw2"), { patched: { spec: { unschedulable: true } } });
+  expect(await restart(operator, "kw1", "kw2")).toMatchObject({ errors: [] });
+  const print = jest.fn();
+  await operator.stack.withState((contextOf, [{ urn }]) =>
+    printForeignCordons({ print }, contextOf(urn), ["kw1", "kw2"]),
+  );
+  expect(print.mock.calls).toEqual([[expect.stringMatching(/^kw2 .*\n +kubectl uncordon kw2$/)]]);
 });
 
 test("a VM outside the cluster restarts alone", async () => {

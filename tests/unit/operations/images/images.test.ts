@@ -6,6 +6,8 @@ import { join } from "node:path";
 import type { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { findProgram } from "../../../../base/programs";
+import { parseImageList } from "../../../../operations/images/builds";
+import type { StoredImage } from "../../../../operations/images/builds";
 import { loadImageArchive } from "../../../../operations/images/load";
 import { ArchiveSource } from "../../../../operations/images/source";
 import type { ImageStore, ImageStoreFacts } from "../../../../operations/images/store";
@@ -15,7 +17,15 @@ import type { LabImage, TarFiles } from "../../../../lab/pods/imageArchive";
 
 class Worker implements ImageStore {
   readonly chunks: Buffer[] = [];
-  pin = jest.fn(() => Promise.resolve());
+  images: StoredImage[] = [];
+  adopt = jest.fn(() => Promise.resolve());
+  list = () => Promise.resolve(this.images);
+  /** Each build takes 100 MiB. */
+  remove = (names: readonly string[]) => {
+    this.images = this.images.filter(({ name }) => !names.includes(name));
+    this.facts.freeMiB = (this.facts.freeMiB ?? 900) + 100 * names.length;
+    return Promise.resolve();
+  };
   close = jest.fn();
 
   constructor(
@@ -58,8 +68,13 @@ async function sourceWith(content: Buffer | TarFiles): Promise<ArchiveSource> {
   return new ArchiveSource(file);
 }
 
+const room = {
+  listUsedImages: () => Promise.resolve(new Set(["docker.io/library/shop:used", "a@sha256:e"])),
+  onRemoved: jest.fn(),
+};
+
 const load = async (content: Buffer | TarFiles, ...workers: Worker[]) =>
-  loadImageArchive(await sourceWith(content), workers);
+  loadImageArchive(await sourceWith(content), workers, room);
 
 test.each([
   ["shop:1", SHOP],
@@ -73,9 +88,9 @@ test.each([
     const result = await load(layout(image, stated), ...workers);
     expect(result).toEqual({ images: [name], workers: ["kw1", "kw2"], skipped: [] });
     for (const worker of workers) {
-      expect(worker.pin).toHaveBeenCalledWith([name]);
+      expect(worker.adopt).toHaveBeenCalledWith([name], expect.any(Number));
       expect(worker.received()).toContain(image.layer.toString("latin1"));
-      expect(worker.received()).toContain(`"${layout === ociLayout ? name : stated}"`);
+      expect(worker.received()).toMatch(/(RepoTags":\[|image\.name":)"staged\.invalid\//);
     }
   }
 });
@@ -147,12 +162,63 @@ test("the failure of one worker is the only error", async () => {
   const broken = new Worker("kw2");
   broken.import = () => Promise.reject(new Error("kw2: the connection was lost"));
   await expect(load(large, new Worker(), broken)).rejects.toThrow("kw2: the connection was lost");
+  // No worker replaces its image.
+  const other = new Worker();
+  await expect(load(good, other, broken)).rejects.toThrow();
+  expect(other.adopt).not.toHaveBeenCalled();
+});
+
+/** As `ctr images list` prints them. */
+const listed = (...rows: [name: string, digest: string, labels?: string][]) =>
+  parseImageList([
+    "REF TYPE DIGEST SIZE PLATFORMS LABELS",
+    ...rows.map(
+      ([name, digest, labels = "-"]) =>
+        `${name}  a/b  sha256:${digest} 1.5 MiB  linux/amd64 ${labels} `,
+    ),
+  ]);
+const loadedAt = (time: number) => `io.cri-containerd.pinned=pinned,pulumi-microvm.loaded=${time}`;
+const namesOn = ({ images }: Worker) => images.map(({ name }) => name);
+
+test("a load removes the builds without a name, and what a killed load has staged", async () => {
+  const worker = new Worker();
+  const ofOtherLoad = `staged.invalid/b:${Date.now() - 60_000}`;
+  worker.images = listed(
+    [SHOP, "a"],
+    ["sha256:1", "a"],
+    ["sha256:2", "b"],
+    ["sha256:3", "c", "io.cri-containerd.pinned=pinned"],
+    ["staged.invalid/a:1000", "d"],
+    ["sha256:4", "d"],
+    [ofOtherLoad, "e"],
+    ["sha256:5", "e"],
+  );
+  await load(good, worker);
+  expect(namesOn(worker)).toEqual([SHOP, "sha256:1", "sha256:3", ofOtherLoad, "sha256:5"]);
+});
+
+test("only for lack of room, older builds go that no workload names", async () => {
+  const shop = (tag: string) => `docker.io/library/shop:${tag}`;
+  const images = listed(
+    [shop("old"), "a", loadedAt(1)],
+    [shop("used"), "b", loadedAt(2)],
+    [shop("pulled"), "c"],
+    [shop("by-digest"), "e", loadedAt(2)],
+    [shop("new"), "d", loadedAt(3)],
+    ["docker.io/library/db:1", "f", loadedAt(1)],
+  );
+  const [roomy, full] = [new Worker(), new Worker("kw2", { freeMiB: 200 })];
+  roomy.images = full.images = images;
+  expect((await load(large, roomy, full)).workers).toEqual(["kw1", "kw2"]);
+  expect(roomy.images).toEqual(images);
+  expect(full.images).toEqual(images.slice(1));
+  expect(room.onRemoved.mock.calls).toEqual([["kw2", [shop("old")]]]);
 });
 
 test("it reads only a little ahead of a worker that stalls", async () => {
   const source = await sourceWith(large);
   const stalled = new Worker("kw2");
   stalled.import = () => new Promise((_, reject) => setTimeout(reject, 500, new Error("stalled")));
-  await expect(loadImageArchive(source, [new Worker(), stalled])).rejects.toThrow("stalled");
+  await expect(loadImageArchive(source, [new Worker(), stalled], room)).rejects.toThrow("stalled");
   expect(source.bytesRead).toBeLessThan(large.length / 2);
 });

@@ -4,6 +4,7 @@ import { runDrain } from "../../../../operations/machines/drain";
 import { withStackHosts } from "../../../../operations/stack/state";
 
 jest.mock("../../../../operations/stack/state", () => ({ withStackHosts: jest.fn() }));
+jest.mock("../../../../operations/stack/cluster");
 beforeEach(() => jest.useFakeTimers());
 afterEach(() => jest.useRealTimers());
 
@@ -12,6 +13,7 @@ async function notesWith(facts: () => Promise<object>): Promise<string[]> {
   const drain = () => new Promise((resolve) => setTimeout(resolve, 60_000, ["kw2"]));
   const hosts = {
     facts,
+    context: jest.fn(),
     refusePendingMoves: () => Promise.resolve(),
     drainOf: () => ({ refusals: () => [], describeQuorum: () => "", drain }),
   };

@@ -19,6 +19,15 @@ const CLAIM: ClaimStatus = {
 const GONE = { data: "gone", loss: { node: "kw1", cause: "node left" } } as const;
 const OLD_CLAIM = { namespace: "shop", name: "data", uid: "deleted" };
 
+const NOT_READY = {
+  conditions: [{ type: "Ready", status: "False", message: "cannot add to cron" }],
+};
+
+function withPrune(when: string): object {
+  const { spec, ...rest } = { spec: {}, ...schedule("shop") };
+  return { ...rest, spec: { ...spec, prune: { schedule: when } } };
+}
+
 interface Case {
   schedules?: object[];
   snapshots?: object[];
@@ -63,7 +72,7 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
 test.each<[string, Case, RegExp]>([
   ["a recent backup", {}, /no copy +3h ago\n\n/],
   ["no K8up", { schedules: [] }, /none\nNo backup of these claims/],
-  ["a new namespace", { schedules: [schedule("blog")], snapshots: [] }, /add-backups -n shop/],
+  ["a new namespace", { schedules: [schedule("blog")], snapshots: [] }, /backup setup -n shop/],
   [
     "a new cluster",
     { snapshots: [], volumeHours: 1 },
@@ -102,6 +111,17 @@ test.each<[string, Case, RegExp]>([
     /is overdue/,
   ],
   ["a schedule without a run", { schedules: [schedule("shop", "0 3 30 2 *")] }, /never makes/],
+  ["a schedule for Sunday as 7", { schedules: [schedule("shop", "0 3 * * 7")] }, /never makes/],
+  [
+    "a prune that K8up refuses",
+    { schedules: [withPrune("0 3 * * SAT-SUN")] },
+    /its prune never runs/,
+  ],
+  [
+    "a schedule that is not ready",
+    { schedules: [{ ...schedule("shop"), status: NOT_READY }] },
+    /cannot add to cron/,
+  ],
   ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*claims backup/],
   ["a backup of the future", { snapshots: [snapshot(31), snapshot(-999)] }, /is overdue/],
   ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],

@@ -1,5 +1,6 @@
 /** The apps that a plan names, because their pods cannot leave a node that restarts. */
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
+import { CORDON_ANNOTATION } from "../../../../provider/rollout/drain";
 import { predictStoppedApps } from "../../../../provider/rollout/stoppedApps";
 import { MEMBERS, NODES, PODS, READY, VOLUMES } from "../../clients/apps/objects";
 import { clusterWith, onNodes, pod, volume } from "../../clients/apps/objects";
@@ -25,11 +26,14 @@ const { objects } = clusterWith({
   ],
 });
 
-async function stoppedBy(down: string[], workers: string[]) {
+async function stoppedBy(down: string[], workers: string[], changes: Record<string, object> = {}) {
+  const open = { isUnschedulable: false, annotations: {}, taints: [] };
   const placement = {
     pods: await objects.list(PODS),
     volumes: await listPersistentVolumes(objects),
-    nodes: NODES,
+    nodes: new Map(
+      [...NODES].map(([name, one]) => [name, { name, ...open, ...one, ...changes[name] }]),
+    ),
   };
   const downtime = { when: "meanwhile", down, workers, interruptsApi: false };
   const apps = predictStoppedApps({ members: MEMBERS }, placement, [downtime]);
@@ -49,5 +53,32 @@ test("without another worker, all apps stop", async () => {
     ["files", "ledger", "pinned", "replicated"].map(
       (app) => `shop/${app} meanwhile (no other worker)`,
     ),
+  );
+});
+
+const CORDONED = { isUnschedulable: true };
+const taint = (key: string, effect = "NoSchedule") => ({ taints: [{ key, value: "", effect }] });
+
+test.each([
+  ["a cordon", CORDONED, ",afterwards, until you uncordon third"],
+  ["a taint", taint("gpu"), ",afterwards, until you remove the taint gpu from third"],
+  [
+    "the cordon of an interrupted up",
+    { ...CORDONED, annotations: { [CORDON_ANNOTATION]: "a" } },
+    "",
+  ],
+  ["a preference", taint("gpu", "PreferNoSchedule"), ""],
+  ["a taint that passes", taint("node.kubernetes.io/not-ready"), ""],
+])("the return of an app to a node with %s", async (_, third, afterwards) => {
+  expect(await stoppedBy(["kw3"], ["kw1", "kw2"], { third })).toEqual([
+    `shop/ledger meanwhile (a local volume)${afterwards}`,
+    `shop/pinned meanwhile (a nodeSelector)${afterwards}`,
+  ]);
+});
+
+test("an app does not move to workers that are cordoned or tainted", async () => {
+  const closed = { kw1: CORDONED, kw2: taint("gpu") };
+  expect(await stoppedBy(["kw3"], ["kw1", "kw2"], closed)).toContain(
+    "shop/files meanwhile (no other worker takes it)",
   );
 });

@@ -1,70 +1,23 @@
 /** `claims add-backups` in a Git repository, with stand-ins for Pulumi and sops. */
-import { execFileSync } from "node:child_process";
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { parse, parseAllDocuments, parseDocument } from "yaml";
 import { kubeYamlDocument } from "../../../../../operations/setup/backups/manifests";
 import { messageWithRemedy } from "../../../../../operations/terminal/errors";
 import { ageKeyOf } from "../../../../../contract/age";
 import { loadStackSite } from "../../../../../site/stack";
-import { copyCase } from "../../../../fixtures/gitops-cases/cases";
-import { place, run, useStandIns } from "../../../cli/standIns";
+import { place, run } from "../../../cli/standIns";
 import type { Result } from "../../../cli/standIns";
+import { S3, SCHEDULE, SECRET, addApp, git, read, siteFile, useTreeWithApp } from "./treeWithApp";
 
-useStandIns();
+useTreeWithApp();
 
-const S3 = "s3:https://s3.example.org/backups/";
-const SECRET = "a'b\"${c}: #d";
-const SOPS = `#!/bin/sh
-echo "$*" >'${place("sops-arguments")}'
-cat /dev/stdin >'${place("sops-input")}'
-echo 'apiVersion: v1
-kind: Secret
-metadata: { name: claim-backups }'
-`;
-const SCHEDULE = "case/tree/claim-backups/prod/namespace/schedule.yaml";
-
-const read = (name: string): string => readFileSync(place(name), "utf8");
-const git = (...args: string[]): string =>
-  execFileSync("git", args, { cwd: place("case"), env: process.env, encoding: "utf8" });
 const add = (...words: string[]): Promise<Result> =>
   run("-s", "prod", "claims", "add-backups", ...words);
-
-function addApp(namespace: string, labels = {}): void {
-  const objects = [
-    { apiVersion: "v1", kind: "Namespace", metadata: { name: namespace, labels } },
-    { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "data", namespace } },
-  ];
-  const text = objects.map((one) => `---\n${JSON.stringify(one)}\n`).join("");
-  appendFileSync(place("case/tree/prod/apps.yaml"), text);
-}
 
 const coveredNamespaces = (): unknown[] =>
   parseAllDocuments(read("case/tree/prod/claim-backups.yaml"), { version: "1.1" })
     .flatMap((one) => one.getIn(["spec", "targetNamespace"]) ?? [])
     .filter((name) => name !== "k8up");
-
-let site: string;
-
-beforeEach(() => {
-  Object.assign(process.env, {
-    BACKUP_ACCESS_KEY: "id",
-    BACKUP_SECRET_KEY: SECRET,
-    BACKUP_PING_URL: "",
-  });
-  writeFileSync(place("Pulumi.yaml"), "name: site\n");
-  writeFileSync(place("sops"), SOPS, { mode: 0o755 });
-  rmSync(place("case"), { recursive: true, force: true });
-  site = copyCase({ name: "flux-instance-chart" }, place("case"));
-  const config = { "site:site": { value: site }, "site:ageKey": { value: "key" } };
-  writeFileSync(place("config"), JSON.stringify(config));
-  rmSync(place("case/tree/prod/instance.yaml"));
-  addApp("shop");
-  git("init", "--quiet", "--initial-branch=main");
-  git("config", "user.name", "test");
-  git("config", "user.email", "test@example.org");
-  git("add", ".");
-  git("commit", "--quiet", "--message=first");
-});
 
 test("commits only its files, and gives the secrets only to the input of sops", async () => {
   writeFileSync(place("case/notes"), "");
@@ -118,7 +71,7 @@ test.each(["hunter2", 'https://a.example.org/hunter2"'])("the URL %s is refused"
 
 test("the cluster gets backups for the keys of the credentials, beside its own", async () => {
   const [ofStack, ofUser] = [1, 2].map((byte) => ageKeyOf(new Uint8Array(32).fill(byte)));
-  const load = () => loadStackSite({ file: site, stack: "prod" }).model;
+  const load = () => loadStackSite({ file: siteFile(), stack: "prod" }).model;
   await add(S3);
   appendFileSync(
     place("case/tree/claim-backups/prod/namespace/credentials.sops.yaml"),
@@ -127,9 +80,9 @@ test("the cluster gets backups for the keys of the credentials, beside its own",
   expect(load().cluster?.backup).toEqual({ recipients: [ofStack], keep: 7, schedule: "daily" });
 
   const own = { recipients: [ofUser], keep: 3, schedule: "weekly" };
-  const document = parseDocument(readFileSync(site, "utf8"));
+  const document = parseDocument(readFileSync(siteFile(), "utf8"));
   document.setIn(["cluster", "backup"], own);
-  writeFileSync(site, document.toString());
+  writeFileSync(siteFile(), document.toString());
   expect(load().cluster?.backup).toEqual({ ...own, recipients: [ofUser, ofStack] });
   expect(load().gitOps?.settings).toMatchObject({ CLUSTER_BACKUP_SCHEDULE: "weekly" });
 
@@ -139,10 +92,10 @@ test("the cluster gets backups for the keys of the credentials, beside its own",
 });
 
 function editSite(path: string, value: unknown) {
-  const document = parseDocument(readFileSync(site, "utf8"));
+  const document = parseDocument(readFileSync(siteFile(), "utf8"));
   document.setIn(path.split("."), value);
-  writeFileSync(site, document.toString());
-  return loadStackSite({ file: site, stack: "prod" }).model.gitOps?.settings;
+  writeFileSync(siteFile(), document.toString());
+  return loadStackSite({ file: siteFile(), stack: "prod" }).model.gitOps?.settings;
 }
 
 test("the check expects no backup of imported controllers, and no stopped member", async () => {
@@ -293,4 +246,25 @@ test("a namespace that forbids root is refused, and can be left out", async () =
   await expectRefusal([S3], "vault forbids pods that run as root");
   await add(S3, "-n", "shop");
   expect(coveredNamespaces()).toEqual(["shop"]);
+});
+
+test.each([
+  ["backup", "0 3 * * 7"],
+  ["prune", "0 3 * * SAT-SUN"],
+])("a %s at %s, which K8up would never start, is refused with its line", async (job, when) => {
+  await add(S3);
+  const schedule = parseDocument(read(SCHEDULE));
+  schedule.setIn(["spec", job, "schedule"], when);
+  writeFileSync(place(SCHEDULE), schedule.toString());
+  const line =
+    read(SCHEDULE)
+      .split("\n")
+      .findIndex((text) => text.includes(when)) + 1;
+  const head = git("rev-parse", "HEAD");
+  const { failure } = await add();
+  expect(failure).toMatchObject({ exitCode: 2 });
+  expect(messageWithRemedy(failure)).toContain(
+    `schedule.yaml:${line}: K8up would never start the ${job}`,
+  );
+  expect(git("rev-parse", "HEAD")).toBe(head);
 });

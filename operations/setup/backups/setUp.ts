@@ -1,0 +1,167 @@
+/** `pulumi-microvm backup setup`: from an address to backups that are made and checked. */
+import { readFileSync } from "node:fs";
+import { parseAllDocuments } from "yaml";
+import { isAbortError } from "../../../base/process";
+import { pollUntilSettled, within } from "../../../base/wait";
+import { readFlux } from "../../../clients/flux/view";
+import type { FluxView } from "../../../clients/flux/view";
+import { KubeRestClient } from "../../../clients/kube/objectClient";
+import { ownCommand } from "../../../contract/commands";
+import { FLUX_NAMESPACE } from "../../../contract/gitops";
+import { backupFilePaths, withClusterBackups } from "../../../site/gitops/backups";
+import { backUpEverything } from "../../backups/all";
+import type { BackupParts } from "../../backups/all";
+import { claimsCheckCommand } from "../../backups/claims/command";
+import { upCommand } from "../../deploy/up";
+import { withStackCluster } from "../../stack/cluster";
+import { withClusterApi } from "../../stack/releasedVolumes";
+import { CliError, EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";
+import type { ExitCode } from "../../terminal/errors";
+import { bareStackName } from "../../terminal/target";
+import type { StackFlags } from "../../terminal/target";
+import type { Terminal } from "../../terminal/terminal";
+import {
+  DATABASE_ADVICE,
+  KEPT_CREDENTIALS,
+  NO_ALARM,
+  NO_CHECK,
+  describeClusterBackups,
+  describeCommit,
+  printAddedBackups,
+} from "./addBackups";
+import { listedNamespaces } from "./files";
+import { hasPingUrl } from "./secrets";
+import { addBackupsToTree } from "./tree";
+import type { BackupsInTree } from "./tree";
+
+/** The cluster downloads the chart and the image of K8up. */
+const APPLY_SECONDS = 900;
+const PAUSE_MS = 1000;
+
+export interface BackupSetUpFlags extends StackFlags {
+  namespace?: string[];
+  yes?: boolean;
+}
+
+/** Each step keeps what it finds done, so a repeated command continues. */
+export async function backupSetUpCommand(
+  terminal: Terminal,
+  address: string | undefined,
+  { namespace: named = [], yes = false, ...flags }: BackupSetUpFlags,
+): Promise<ExitCode> {
+  const added = await addBackupsToTree(terminal, flags, { address, named, provesStore: true });
+  // Such a site has no cluster of its own. Each copy gets the backups with its next `copy up`.
+  if (added.site.copies !== undefined) {
+    printAddedBackups(terminal, added);
+    return EXIT.done;
+  }
+  terminal.print(describeCommit(added));
+  if (address !== undefined && !added.hasNewCredentials) terminal.note(KEPT_CREDENTIALS);
+
+  const again = ["backup setup", ...named.map((name) => `-n ${name}`)].join(" ");
+  const steps: (() => Promise<ExitCode>)[] = [
+    () => upCommand(terminal, { ...flags, yes, isStep: true }, []),
+    () => awaitFlux(terminal, flags, added),
+    () => backUpEverything(terminal, flags, partsToBackUp(added)),
+    ...(added.hasCheck ? [() => claimsCheckCommand(terminal, flags)] : []),
+  ];
+  let code: ExitCode = EXIT.done;
+  for (const step of steps) {
+    code = await step().catch((error: unknown) => noteFailure(terminal, error));
+    if (code !== EXIT.done) break;
+  }
+  if (code === EXIT.done) terminal.print(`\n${describeResult(added, flags)}`);
+  else terminal.note(`The backups are not set up yet. To continue: ${ownCommand(again)}`);
+  return code;
+}
+
+function noteFailure(terminal: Terminal, error: unknown): ExitCode {
+  terminal.note(`error: ${isAbortError(error) ? "cancelled" : messageWithRemedy(error)}`);
+  return exitCodeForError(error);
+}
+
+const readListFile = ({ tree }: BackupsInTree): string =>
+  readFileSync(backupFilePaths(tree).list, "utf8");
+
+const partsToBackUp = (added: BackupsInTree): BackupParts => ({
+  cluster: withClusterBackups(added.site).cluster?.backup !== undefined,
+  claims: listedNamespaces(readListFile(added)).length > 0,
+});
+
+/** Waits until each Kustomization of the backups has applied the commit that the root has. */
+async function awaitFlux(
+  terminal: Terminal,
+  flags: StackFlags,
+  added: BackupsInTree,
+): Promise<ExitCode> {
+  const hasGitea = added.site.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
+  if (!hasGitea && added.committed.length > 0) {
+    throw new CliError("Flux reads your Git server", EXIT.findings, "Push the commit there.");
+  }
+  const names = parseAllDocuments(readListFile(added))
+    .filter((one) => one.get("kind") === "Kustomization")
+    .map((one) => String(one.getIn(["metadata", "name"])));
+  const waiting = await withStackCluster(terminal, flags, ({ context }) =>
+    terminal.during("waiting for Flux to install the backups", () =>
+      withClusterApi(context, "Flux", async (api) => {
+        const objects = new KubeRestClient(api, context);
+        const look = async (): Promise<string[]> =>
+          describeUnapplied(await readFlux(objects, ["Kustomization"]), added.rootName, names);
+        // The root lists all of them, so nothing comes of a commit that was not pushed.
+        const isOver = (lines: string[]): boolean =>
+          lines.length === 0 || (!hasGitea && lines.some((line) => line.endsWith(MISSING)));
+        const left = await pollUntilSettled(
+          { ...within(context, APPLY_SECONDS), pauseMs: PAUSE_MS },
+          look,
+          isOver,
+        );
+        context.signal.throwIfAborted();
+        return left;
+      }),
+    ),
+  );
+  if (waiting.length === 0) return EXIT.done;
+  throw new CliError(
+    ["Flux has not applied the backups:", ...waiting].join("\n  "),
+    EXIT.failed,
+    hasGitea ? `For the cause: ${ownCommand("status")}` : "Push the commit to your Git server.",
+  );
+}
+
+const MISSING = "it does not exist";
+
+/** One line for each of these Kustomizations that lags behind the root. Pure. */
+export function describeUnapplied(
+  view: FluxView,
+  root: string,
+  names: readonly string[],
+): string[] {
+  const statusOf = (name: string) => view.get(`Kustomization ${FLUX_NAMESPACE}/${name}`)?.status;
+  const revision = statusOf(root)?.lastAppliedRevision;
+  return names.flatMap((name) => {
+    const status = statusOf(name);
+    if (status === undefined) return `${name}: ${MISSING}`;
+    if (status.lastAppliedRevision !== "" && status.lastAppliedRevision === revision) return [];
+    const ready = status.conditions.find(({ type }) => type === "Ready");
+    return `${name}: ${ready?.message ?? "it has not begun"}`;
+  });
+}
+
+function describeResult(added: BackupsInTree, { stack }: StackFlags): string {
+  const { site, tree, ofStack, repository, hasCheck, hasStackKey } = added;
+  const toKeep = [
+    `this repository, with Pulumi.${bareStackName(stack)}.yaml`,
+    "the passphrase of the stack",
+    ...(hasStackKey ? [] : ["the age key that decrypts the tree"]),
+    "your SSH key for the hosts",
+  ];
+  return [
+    `The backups of ${stack} are set up.${repository ? ` Their address:\n  ${repository}` : ""}`,
+    hasCheck ? describeClusterBackups(site) : NO_CHECK,
+    ...(hasCheck && !hasPingUrl(tree, ofStack) ? [NO_ALARM] : []),
+    ...(partsToBackUp(added).claims
+      ? [DATABASE_ADVICE]
+      : [`No app of the tree has a claim yet. When one has, run: ${ownCommand("backup setup")}`]),
+    ["Keep these away from the hosts. They open all backups:", ...toKeep].join("\n  - "),
+  ].join("\n\n");
+}

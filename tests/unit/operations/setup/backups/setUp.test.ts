@@ -1,0 +1,112 @@
+/** The order of `backup setup` and `backup --all`. The drill runs them with the real steps. */
+import { appendFileSync, writeFileSync } from "node:fs";
+import { ageKeyOf } from "../../../../../contract/age";
+import { backupCommand } from "../../../../../operations/backups/cluster/backup";
+import { claimsBackupCommand } from "../../../../../operations/backups/claims/command";
+import { claimsCheckCommand } from "../../../../../operations/backups/claims/command";
+import { upCommand } from "../../../../../operations/deploy/up";
+import { describeUnapplied } from "../../../../../operations/setup/backups/setUp";
+import { withStackCluster } from "../../../../../operations/stack/cluster";
+import { messageWithRemedy } from "../../../../../operations/terminal/errors";
+import { place, run } from "../../../cli/standIns";
+import { S3, SECRET, git, read, useTreeWithApp } from "./treeWithApp";
+
+jest.mock("../../../../../operations/backups/cluster/backup");
+jest.mock("../../../../../operations/backups/claims/command");
+jest.mock("../../../../../operations/backups/claims/check");
+jest.mock("../../../../../operations/deploy/up");
+jest.mock("../../../../../operations/stack/cluster");
+
+useTreeWithApp();
+
+const STEPS = {
+  up: upCommand,
+  claims: claimsBackupCommand,
+  cluster: backupCommand,
+  check: claimsCheckCommand,
+};
+let steps: string[];
+
+/** The exit codes are those of restic: 10 without a repository, and 12 for a wrong password. */
+function resticEnds(open: string, create = "exit 0") {
+  const script = `echo "$*" >>'${place("restic-calls")}'\ncase $1 in cat) ${open} ;; init) ${create} ;; esac`;
+  writeFileSync(place("restic-calls"), "");
+  writeFileSync(place("restic"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+}
+
+const setUp = (...words: string[]) => run("-s", "prod", "backup", "setup", "--yes", ...words);
+
+beforeEach(() => {
+  steps = [];
+  // The cluster's backups are encrypted for the keys that sops names.
+  const recipient = ageKeyOf(new Uint8Array(32).fill(1));
+  appendFileSync(place("sops"), `echo 'sops: { age: [{ recipient: ${recipient} }] }'\n`);
+  for (const [name, step] of Object.entries(STEPS)) {
+    jest
+      .mocked(step)
+      .mockReset()
+      .mockImplementation(() => Promise.resolve(steps.push(name) && 0));
+  }
+  jest.mocked(withStackCluster).mockReset().mockResolvedValue([]);
+  resticEnds("exit 10");
+});
+
+test.each([
+  ["a key that may only read", "exit 10", "echo Fatal: Access Denied >&2; exit 1", "Access Denied"],
+  ["a wrong address", "echo Fatal: no such host >&2; exit 1", "exit 0", "no such host"],
+  ["the backups of another password", "exit 12", "exit 0", "export BACKUP_PASSWORD"],
+])("%s is refused before anything is written", async (_, open, create, says) => {
+  resticEnds(open, create);
+  const { failure } = await setUp(S3);
+  expect(failure).toMatchObject({ exitCode: 2 });
+  expect(messageWithRemedy(failure)).toContain(says);
+  expect(git("ls-files", "--cached", "--others")).not.toContain("claim-backups");
+  expect(read("restic-calls")).not.toContain(SECRET);
+  expect(steps).toEqual([]);
+});
+
+test("after a step that fails, a repeated command goes on without the address", async () => {
+  jest.mocked(upCommand).mockResolvedValueOnce(3);
+  const first = await setUp(S3);
+  expect(first.code).toBe(3);
+  expect(first.out).toMatch(/not set up yet. To continue: .* backup setup$/);
+  expect(steps).toEqual([]);
+
+  const { code, out } = await setUp();
+  expect(code).toBe(0);
+  expect(steps).toEqual(["up", "cluster", "claims", "check"]);
+  expect(out).toMatch(/needs no change[^]*BACKUP_PING_URL[^]*Keep these[^]*passphrase/);
+  expect(read("restic-calls")).toBe("cat config --no-lock\ninit\n");
+});
+
+test("nothing is backed up before Flux has applied the backups", async () => {
+  jest.mocked(withStackCluster).mockResolvedValue(["k8up: no such chart"]);
+  const { code, out } = await setUp(S3);
+  expect(code).toBe(1);
+  expect(out).toContain("k8up: no such chart");
+  expect(steps).toEqual(["up"]);
+});
+
+test("Flux has applied a Kustomization if it has the revision of the root", () => {
+  const at = (name: string, lastAppliedRevision: string) => [
+    `Kustomization flux-system/${name}`,
+    { status: { lastAppliedRevision, conditions: [{ type: "Ready", message: "waiting" }] } },
+  ];
+  const view = new Map([at("root", "b"), at("new", "b"), at("old", "a")]);
+  expect(describeUnapplied(view, "root", ["new", "old", "absent"])).toEqual([
+    "old: waiting",
+    "absent: it does not exist",
+  ]);
+});
+
+test("backup --all saves the claims also if the cluster's backup fails", async () => {
+  jest.mocked(backupCommand).mockRejectedValueOnce(new Error("kc1 is off"));
+  const { code, out } = await run("-s", "prod", "backup", "--all");
+  expect({ code, steps }).toEqual({ code: 1, steps: ["claims"] });
+  expect(out).toContain("kc1 is off");
+});
+
+test("backup alone saves only the cluster", async () => {
+  expect(await run("-s", "prod", "backup")).toMatchObject({ code: 0 });
+  expect(steps).toEqual(["cluster"]);
+});
