@@ -16,9 +16,9 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     )
     .option("--all", "also back up the PVCs, as `claims backup` does")
     .action(async (flags: { all?: boolean }) => {
-      const { backUpEverything } = await import("../../operations/backups/all.js");
+      const { backupAllCommand } = await import("../../operations/backups/all.js");
       const { backupCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await (flags.all ? backUpEverything : backupCommand)(terminal, await shared()));
+      end(await (flags.all ? backupAllCommand : backupCommand)(terminal, await shared()));
     });
   backups
     .command("setup")

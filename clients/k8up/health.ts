@@ -207,9 +207,7 @@ function assessClaim(
     ...(obstacle && { obstacle }),
     ...(wasMounted && deletionTimestamp && { isDeleted: true }),
   };
-  if (isExcludedFromBackups(annotations[K8UP_BACKUP]) || isEphemeralClaim(claim)) {
-    return { state: "excluded", ...common };
-  }
+  if (needsNoBackup(claim)) return { state: "excluded", ...common };
 
   const since = Math.max(volumeDataSince(volume), newest ? Date.parse(newest) : 0);
   const backup: ClaimBackup = { state: judgeSchedules(schedules, since, now), ...common };
@@ -236,6 +234,9 @@ function isOfFormerRepository(
     .map(({ backend }) => (backend.rest ? undefined : resticRepository(backend)));
   return used.length > 0 && used.every((one) => one !== undefined && one !== repository);
 }
+
+export const needsNoBackup = (claim: KubePvc): boolean =>
+  isExcludedFromBackups(claim.metadata.annotations[K8UP_BACKUP]) || isEphemeralClaim(claim);
 
 /** `since`: from when on the claim has had no backup. */
 function judgeSchedules(

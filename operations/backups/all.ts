@@ -1,4 +1,13 @@
 /** `pulumi-microvm backup --all`: backs up the cluster, and then the claims. */
+import { needsNoBackup } from "../../clients/k8up/health";
+import { listBackupSchedules } from "../../clients/k8up/objects";
+import type { ObjectApi } from "../../clients/kube/objectClient";
+import { listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
+import { ownCommand } from "../../contract/commands";
+import { shortList } from "../../contract/plural";
+import { GITEA_CLAIM } from "../../provider/resources/member/giteaVolume";
+import { withStackCluster } from "../stack/cluster";
 import { EXIT, messageWithRemedy } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { wasInterrupted } from "../terminal/interrupt";
@@ -12,11 +21,45 @@ export interface BackupParts {
   claims: boolean;
 }
 
+/** Exits with 5 if a claim is left out, because its namespace has no schedule. */
+export async function backupAllCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
+  const { hasSchedules, leftOut } = await withStackCluster(terminal, flags, ({ context }) =>
+    readCoverage(context.pool.cluster().objects(context)),
+  );
+  const code = await backUpEverything(terminal, flags, { cluster: true, claims: hasSchedules });
+  if (leftOut.length === 0) return code;
+  const options = [...new Set(leftOut.map(({ namespace }) => `-n ${namespace}`))];
+  terminal.note(
+    `Nothing backs up ${shortList(5, leftOut.map(pvcTitle))}. To change that:\n` +
+      `  ${ownCommand(["backup setup", ...options].join(" "))}`,
+  );
+  return code === EXIT.done ? EXIT.findings : code;
+}
+
+interface Coverage {
+  hasSchedules: boolean;
+  leftOut: PvcName[];
+}
+
+async function readCoverage(objects: ObjectApi): Promise<Coverage> {
+  const [schedules, claims] = await Promise.all([
+    listBackupSchedules(objects),
+    listVolumeClaims(objects),
+  ]);
+  const covered = new Set(schedules.map(({ namespace }) => namespace));
+  const leftOut = claims
+    .filter((claim) => !needsNoBackup(claim))
+    .map(({ metadata }) => metadata)
+    // `up` fills the claim of Gitea.
+    .filter(({ namespace, name }) => !covered.has(namespace) && name !== GITEA_CLAIM);
+  return { hasSchedules: covered.size > 0, leftOut };
+}
+
 /** A failure of the cluster's backup does not cost that of the claims. */
 export async function backUpEverything(
   terminal: Terminal,
   flags: StackFlags,
-  parts: BackupParts = { cluster: true, claims: true },
+  parts: BackupParts,
 ): Promise<ExitCode> {
   const codes: ExitCode[] = [];
   if (parts.cluster) {

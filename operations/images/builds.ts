@@ -65,18 +65,28 @@ export function listImageLeftovers(images: readonly StoredImage[], timeMs: numbe
 
 const repositoryOf = (name: string): string => name.replace(/(:[\w.-]+)?(@.*)?$/, "");
 
-/** The loaded builds of which a later one is loaded too. `used`: the images of the workloads. */
+/** Releases before 0.14.0 have only pinned what they loaded. Pulled images are not ours. */
+const loadTime = ({ loadedMs, isPinned }: StoredImage): number =>
+  loadedMs ?? (isPinned ? 0 : Infinity);
+
+/**
+ * The loaded builds of which a later one is loaded too, the oldest first. `used`: the images of the
+ * workloads.
+ */
 export function listSupersededBuilds(
   images: readonly StoredImage[],
   used: ReadonlySet<string>,
 ): string[] {
-  const isSuperseded = ({ name, loadedMs = Infinity }: StoredImage): boolean =>
+  const isSuperseded = (one: StoredImage): boolean =>
     images.some(
-      (other) =>
-        repositoryOf(other.name) === repositoryOf(name) && (other.loadedMs ?? 0) > loadedMs,
+      ({ name, loadedMs = 0 }) =>
+        repositoryOf(name) === repositoryOf(one.name) && loadedMs > loadTime(one),
     );
   // A pod can name an image by its digest.
   const isUsed = ({ name, digest }: StoredImage): boolean =>
     used.has(name) || [...used].some((one) => one.endsWith(`@${digest}`));
-  return images.filter((one) => isSuperseded(one) && !isUsed(one)).map(({ name }) => name);
+  return images
+    .filter((one) => !isImageId(one) && isSuperseded(one) && !isUsed(one))
+    .sort((one, other) => loadTime(one) - loadTime(other))
+    .map(({ name }) => name);
 }

@@ -22,6 +22,7 @@ export async function imagesLoadCommand(
   flags: StackFlags,
 ): Promise<void> {
   const sources = [...new Set(files)].map((file) => new ArchiveSource(file));
+  const timeMs = Date.now();
   return withStackHosts(terminal, flags, async (hosts, { prefix }) => {
     const logins = runningWorkers(terminal, hosts.pool, flags.stack).map(([name, member]) =>
       openImageStore(hosts.pool, hosts.context(prefix), name, member),
@@ -34,7 +35,7 @@ export async function imagesLoadCommand(
     try {
       const stores = await terminal.during("connecting to the workers", () => Promise.all(logins));
       for (const source of sources) {
-        const load = () => loadImageArchive(source, stores, room);
+        const load = () => loadImageArchive(source, stores, room, timeMs);
         report(terminal, await terminal.during(() => progressText(source), load));
       }
     } finally {

@@ -42,10 +42,12 @@ interface Load {
   timeMs: number;
 }
 
+/** `timeMs`: the start of the command, so that none of its archives supersedes another. */
 export async function loadImageArchive(
   source: ArchiveSource,
   stores: readonly ImageStore[],
   room: RoomMaking,
+  timeMs: number,
 ): Promise<LoadedArchive> {
   const targets = await Promise.all(
     stores.map(async (store): Promise<Target> => {
@@ -53,7 +55,6 @@ export async function loadImageArchive(
       return { ...(await store.survey()), store, input, isSkipped: false };
     }),
   );
-  const timeMs = Date.now();
   try {
     const images = [
       ...new Set((await send({ source, targets, room, timeMs })).map(({ name }) => name)),
@@ -128,7 +129,9 @@ async function writeUnlessClosed(input: PassThrough, chunk: unknown): Promise<vo
 async function requireRoom(load: Load, bytes: number): Promise<void> {
   const neededMiB = Math.ceil((2 * bytes) / BYTES_PER_MIB);
   const lacksRoom = (target: Target): boolean => roomMiB(target) < neededMiB;
-  await Promise.all(load.targets.filter(lacksRoom).map((target) => makeRoom(load, target)));
+  await Promise.all(
+    load.targets.filter(lacksRoom).map((target) => makeRoom(load, target, neededMiB)),
+  );
   const full = load.targets
     .filter(lacksRoom)
     .map((target) => `${target.store.name} has room for ${formatRoundedSize(roomMiB(target))}`);
@@ -143,15 +146,23 @@ async function requireRoom(load: Load, bytes: number): Promise<void> {
 const roomMiB = ({ freeMiB, diskMiB }: Target): number =>
   Math.max(0, Math.floor(freeMiB - KUBELET_RESERVE * diskMiB));
 
-async function makeRoom({ room, timeMs }: Load, target: Target): Promise<void> {
+/** Removes no more builds than needed, and none for an archive that an empty disk would refuse. */
+async function makeRoom({ room, timeMs }: Load, target: Target, neededMiB: number): Promise<void> {
+  if (roomMiB({ ...target, freeMiB: target.diskMiB }) < neededMiB) return;
   const { store } = target;
   const superseded = listSupersededBuilds(await store.list(), await room.listUsedImages());
   // A part of the archive is on the disk by now, so only the difference counts.
-  const before = await store.survey();
-  await store.remove(superseded);
-  if (superseded.length > 0) room.onRemoved(store.name, superseded);
-  await removeLeftovers(store, timeMs);
-  target.freeMiB += Math.max(0, (await store.survey()).freeMiB - before.freeMiB);
+  const arrivedMiB = target.freeMiB - (await store.survey()).freeMiB;
+  const removed: string[] = [];
+  // The first round removes only what an earlier load has left.
+  for (const names of [[], ...superseded.map((name) => [name])]) {
+    await store.remove(names);
+    removed.push(...names);
+    await removeLeftovers(store, timeMs);
+    target.freeMiB = (await store.survey()).freeMiB + arrivedMiB;
+    if (roomMiB(target) >= neededMiB) break;
+  }
+  if (removed.length > 0) room.onRemoved(store.name, removed);
 }
 
 function skipOtherPlatforms(file: string, images: readonly ArchivedImage[], targets: Target[]) {

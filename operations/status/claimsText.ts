@@ -101,14 +101,14 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
   );
   if (unscheduled.length > 0) {
     lines.push(
-      `Nothing backs up ${namesOf(unscheduled)}. To change that, run this and up:`,
+      `Nothing backs up ${namesOf(unscheduled)}. To change that, run:`,
       `  ${addBackups(listNamespaces(unscheduled))}`,
     );
   }
   if (apps.backups.outdated.length > 0) {
     lines.push(
       "These backups do not notice unreadable files, and a deleted claim can stop them.",
-      "To renew their schedule, run this and up:",
+      "To renew their schedule, run:",
       `  ${addBackups(apps.backups.outdated)}`,
     );
   }

@@ -1,6 +1,7 @@
 /** The programs that a site needs on this machine, and the commands that install them. */
 import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
+import { runProgram } from "../../base/process";
 import { findProgram } from "../../base/programs";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { SiteModel } from "../../site/model";
@@ -49,6 +50,16 @@ export const installRemedy = (...attributes: string[]): string =>
 export function checkOnPath(program: string, attribute: string, use: string): DoctorFinding[] {
   if (findProgram(program) !== undefined) return [];
   return [localFinding(`${program} is not on PATH: ${use}`, installRemedy(attribute))];
+}
+
+/** Since 0.17.1, the exit code of restic tells a missing repository from a wrong key or password. */
+export async function checkRestic(use: string): Promise<DoctorFinding[]> {
+  const missing = checkOnPath("restic", "restic", use);
+  if (missing.length > 0) return missing;
+  const { stdout } = await runProgram("restic", ["version"]);
+  const [, old] = /^restic (0\.(\d|1[0-6])\.\d+|0\.17\.0)\b/.exec(stdout) ?? [];
+  if (old === undefined) return [];
+  return [localFinding(`restic ${old} is older than 0.17.1: ${use}`, installRemedy("restic"))];
 }
 
 /** Reports missing programs that `up` does not run, but the operator of this site does. */

@@ -25,7 +25,10 @@ const placedPod = z.object({
   metadata: z.object({
     ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
   }),
-  spec: z.object({ nodeName: z.string().default("") }),
+  spec: z.object({
+    nodeName: z.string().default(""),
+    nodeSelector: z.record(z.string(), z.string()).default({}),
+  }),
 });
 
 /** The cluster's own services. They would push the user's apps out of a short list. */
@@ -33,8 +36,7 @@ const ADD_ON_NAMESPACES = ["kube-system", "flux-system", "openebs", "rook-ceph"]
 
 /**
  * Lists the apps that lose all their ready pods in a downtime. It is no scheduler: it knows local
- * volumes, cordons, taints and a pod that selects its node by name, but neither
- * affinities nor free memory.
+ * volumes, cordons, taints and a nodeSelector, but neither affinities nor free memory.
  */
 export function predictStoppedApps(
   config: Pick<ClusterConfig, "members">,
@@ -89,8 +91,11 @@ function whyUnmovable(
   if (targets.length === 0) return "no other worker";
   const near = targets.filter((node) => reachesVolumes(pod, node, placement));
   if (near.length === 0) return "a local volume";
-  if (parsePod(pod).pinnedTo !== undefined) return "a nodeSelector";
-  const isBarred = near.every((node) => findBarrier(pod, placement.nodes.get(node)) !== undefined);
+  const selected = near.filter((node) => selectsNode(pod, node, placement));
+  if (selected.length === 0) return "a nodeSelector";
+  const isBarred = selected.every(
+    (node) => findBarrier(pod, placement.nodes.get(node)) !== undefined,
+  );
   return isBarred ? "no other worker takes it" : undefined;
 }
 
@@ -104,11 +109,18 @@ function whatBarsReturn(
   placement: PodPlacement,
 ): string | undefined {
   const own = placedPod.parse(pod).spec.nodeName;
-  const others = parsePod(pod).pinnedTo === undefined ? down : [];
-  const barriers = [own, ...others.filter((node) => reachesVolumes(pod, node, placement))].map(
-    (node) => findBarrier(pod, placement.nodes.get(node)),
+  const others = down.filter(
+    (node) => selectsNode(pod, node, placement) && reachesVolumes(pod, node, placement),
   );
+  const barriers = [own, ...others].map((node) => findBarrier(pod, placement.nodes.get(node)));
   return barriers.includes(undefined) ? undefined : barriers[0];
+}
+
+function selectsNode(pod: KubeObject, node: string, { nodes }: PodPlacement): boolean {
+  const { nodeSelector } = placedPod.parse(pod).spec;
+  return Object.entries(nodeSelector).every(
+    ([key, value]) => nodes.get(node)?.labels[key] === value,
+  );
 }
 
 function reachesVolumes(pod: KubeObject, node: string, { volumes, nodes }: PodPlacement): boolean {

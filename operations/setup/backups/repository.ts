@@ -6,6 +6,7 @@ import { ownCommand } from "../../../contract/commands";
 import { NO_REPOSITORY, resticCause, resticEnvironment } from "../../backups/cluster/store";
 import { failUsage } from "../../terminal/errors";
 import { runInterruptibly } from "../../terminal/interrupt";
+import { checkRestic } from "../../terminal/programs";
 
 const WRONG_PASSWORD = 12;
 /** restic would repeat a refused request for 15 minutes. */
@@ -17,11 +18,13 @@ const CREATE_MS = 60_000;
  * Opens the restic repository, or creates it. A read alone would pass with a key that may not
  * write, and with any server that answers "not found".
  */
-export function openOrCreateRepository(
+export async function openOrCreateRepository(
   repository: string,
   credentials: Readonly<Record<string, string>>,
 ): Promise<void> {
-  return runInterruptibly((signal) =>
+  const [unfit] = await checkRestic("it tries the address and its keys");
+  if (unfit !== undefined) failUsage(unfit.what, unfit.remedy);
+  await runInterruptibly((signal) =>
     withPrivateDirectory(async (cache) => {
       const env = { ...resticEnvironment(repository, cache), ...credentials };
       const restic = (timeoutMs: number, ...words: string[]): Promise<Finished> =>
@@ -37,7 +40,8 @@ function refuseRepository(repository: string, { code, stderr }: Finished): never
   if (code === WRONG_PASSWORD) {
     failUsage(
       `${repository} has backups with another password; nothing was committed`,
-      "To go on with them, export BACKUP_PASSWORD. Otherwise, pass another address.",
+      "To go on with them, export BACKUP_PASSWORD. Otherwise, pass another address.\n" +
+        "  If an interrupted setup has left it without snapshots, delete it in the bucket.",
     );
   }
   failUsage(

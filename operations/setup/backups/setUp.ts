@@ -94,41 +94,38 @@ async function awaitFlux(
   flags: StackFlags,
   added: BackupsInTree,
 ): Promise<ExitCode> {
-  const hasGitea = added.site.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
-  if (!hasGitea && added.committed.length > 0) {
-    throw new CliError("Flux reads your Git server", EXIT.findings, "Push the commit there.");
-  }
   const names = parseAllDocuments(readListFile(added))
     .filter((one) => one.get("kind") === "Kustomization")
     .map((one) => String(one.getIn(["metadata", "name"])));
-  const waiting = await withStackCluster(terminal, flags, ({ context }) =>
-    terminal.during("waiting for Flux to install the backups", () =>
+  let waiting: string[] = [];
+  const progress = (): string => `waiting for Flux: ${waiting[0] ?? "it installs the backups"}`;
+  await withStackCluster(terminal, flags, ({ context }) =>
+    terminal.during(progress, () =>
       withClusterApi(context, "Flux", async (api) => {
         const objects = new KubeRestClient(api, context);
-        const look = async (): Promise<string[]> =>
-          describeUnapplied(await readFlux(objects, ["Kustomization"]), added.rootName, names);
-        // The root lists all of them, so nothing comes of a commit that was not pushed.
+        const look = async (): Promise<string[]> => {
+          const view = await readFlux(objects, ["Kustomization"]);
+          waiting = describeUnapplied(view, added.rootName, names);
+          return waiting;
+        };
         const isOver = (lines: string[]): boolean =>
-          lines.length === 0 || (!hasGitea && lines.some((line) => line.endsWith(MISSING)));
-        const left = await pollUntilSettled(
+          lines.length === 0 || lines.some((line) => line.endsWith(SUSPENDED));
+        await pollUntilSettled(
           { ...within(context, APPLY_SECONDS), pauseMs: PAUSE_MS },
           look,
           isOver,
         );
         context.signal.throwIfAborted();
-        return left;
+        if (waiting.length === 0) return;
+        const what = ["Flux has not applied the backups:", ...waiting].join("\n  ");
+        throw new CliError(what, EXIT.failed, `For the remedy: ${ownCommand("status")}`);
       }),
     ),
   );
-  if (waiting.length === 0) return EXIT.done;
-  throw new CliError(
-    ["Flux has not applied the backups:", ...waiting].join("\n  "),
-    EXIT.failed,
-    hasGitea ? `For the cause: ${ownCommand("status")}` : "Push the commit to your Git server.",
-  );
+  return EXIT.done;
 }
 
-const MISSING = "it does not exist";
+const SUSPENDED = "it is suspended";
 
 /** One line for each of these Kustomizations that lags behind the root. Pure. */
 export function describeUnapplied(
@@ -136,12 +133,14 @@ export function describeUnapplied(
   root: string,
   names: readonly string[],
 ): string[] {
-  const statusOf = (name: string) => view.get(`Kustomization ${FLUX_NAMESPACE}/${name}`)?.status;
-  const revision = statusOf(root)?.lastAppliedRevision;
+  const find = (name: string) => view.get(`Kustomization ${FLUX_NAMESPACE}/${name}`);
+  const revision = find(root)?.status.lastAppliedRevision;
   return names.flatMap((name) => {
-    const status = statusOf(name);
-    if (status === undefined) return `${name}: ${MISSING}`;
+    const found = find(name);
+    if (found === undefined) return `${name}: it does not exist`;
+    const { spec, status } = found;
     if (status.lastAppliedRevision !== "" && status.lastAppliedRevision === revision) return [];
+    if (spec.suspend) return `${name}: ${SUSPENDED}`;
     const ready = status.conditions.find(({ type }) => type === "Ready");
     return `${name}: ${ready?.message ?? "it has not begun"}`;
   });

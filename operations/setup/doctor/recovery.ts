@@ -1,6 +1,6 @@
 /** The programs with which `recover` opens the backups of a site. */
 import type { SiteModel } from "../../../site/model";
-import { checkOnPath } from "../../terminal/programs";
+import { checkRestic, checkOnPath } from "../../terminal/programs";
 import type { DoctorFinding } from "../../terminal/programs";
 import { treeContains } from "./addOns";
 
@@ -12,7 +12,7 @@ export async function checkRecoveryTools({ cluster, gitOps }: SiteModel): Promis
   const hasBucket = gitOps?.tree !== undefined && (await treeContains(gitOps.tree, "k8up.io/v1"));
   const hasBackups = hasBucket || cluster?.backup !== undefined;
   return [
-    ...(hasBucket ? checkOnPath("restic", "restic", "a recovery reads the bucket with it") : []),
+    ...(hasBucket ? await checkRestic("a recovery reads the bucket with it") : []),
     ...(hasBackups ? checkOnPath("age", "age", "a recovery opens the backups with it") : []),
   ];
 }

@@ -5,10 +5,11 @@
  */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { blocks, section } from "../../documents";
 import { expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, failing, ok, on, prepareStack, program, resultOf, until } from "../lab";
+import { bootId, execute, failing, ok, on, prepareStack, program, resultOf, until } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { expectPodRunsLoadedImage } from "./loadedImage";
@@ -133,6 +134,25 @@ test("status shows a healthy site", async () => {
     expectScreen("docs/status.md", "healthy", await resultOf("status"));
     return true;
   });
+});
+
+soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {
+  const home = site.gitOps.directory;
+  const [recipe] = blocks(section("docs/everyday.md", "Give someone kubectl"), "sh");
+  const sh = (script: string) => execute("env", `HOME=${home}`, "bash", "-ec", `cd; ${script}`);
+  const asGuest = (namespace: string) =>
+    sh(`kubectl --kubeconfig guest.yaml get pods -n ${namespace}`);
+  await ok(program("kubeconfig", join(home, "kubeconfig")));
+  await sh(recipe);
+  expect(readFileSync(join(home, "guest.yaml"), "utf8")).not.toContain("client-key");
+  await asGuest("default");
+  await expect(asGuest("shop")).rejects.toThrow("Forbidden");
+  await kubectl("kc1", "delete serviceaccount guest -n default");
+  await until("the refusal", 60, () =>
+    expect(asGuest("default"))
+      .rejects.toThrow("Unauthorized")
+      .then(() => true),
+  );
 });
 
 soakTest("the plans are those of the manual", async () => {

@@ -74,7 +74,7 @@ const room = {
 };
 
 const load = async (content: Buffer | TarFiles, ...workers: Worker[]) =>
-  loadImageArchive(await sourceWith(content), workers, room);
+  loadImageArchive(await sourceWith(content), workers, room, Date.now());
 
 test.each([
   ["shop:1", SHOP],
@@ -197,10 +197,11 @@ test("a load removes the builds without a name, and what a killed load has stage
   expect(namesOn(worker)).toEqual([SHOP, "sha256:1", "sha256:3", ofOtherLoad, "sha256:5"]);
 });
 
-test("only for lack of room, older builds go that no workload names", async () => {
+test("for lack of room, the oldest builds go that no workload names, and no more", async () => {
   const shop = (tag: string) => `docker.io/library/shop:${tag}`;
   const images = listed(
-    [shop("old"), "a", loadedAt(1)],
+    [shop("unlabelled"), "a", "io.cri-containerd.pinned=pinned"],
+    [shop("previous"), "g", loadedAt(2)],
     [shop("used"), "b", loadedAt(2)],
     [shop("pulled"), "c"],
     [shop("by-digest"), "e", loadedAt(2)],
@@ -212,13 +213,19 @@ test("only for lack of room, older builds go that no workload names", async () =
   expect((await load(large, roomy, full)).workers).toEqual(["kw1", "kw2"]);
   expect(roomy.images).toEqual(images);
   expect(full.images).toEqual(images.slice(1));
-  expect(room.onRemoved.mock.calls).toEqual([["kw2", [shop("old")]]]);
+  expect(room.onRemoved.mock.calls).toEqual([["kw2", [shop("unlabelled")]]]);
+
+  const small = Object.assign(new Worker("kw3", { freeMiB: 10, diskMiB: 20 }), { images });
+  await expect(load(large, small)).rejects.toThrow("needs at least");
+  expect(small.images).toEqual(images);
 });
 
 test("it reads only a little ahead of a worker that stalls", async () => {
   const source = await sourceWith(large);
   const stalled = new Worker("kw2");
   stalled.import = () => new Promise((_, reject) => setTimeout(reject, 500, new Error("stalled")));
-  await expect(loadImageArchive(source, [new Worker(), stalled], room)).rejects.toThrow("stalled");
+  await expect(loadImageArchive(source, [new Worker(), stalled], room, 0)).rejects.toThrow(
+    "stalled",
+  );
   expect(source.bytesRead).toBeLessThan(large.length / 2);
 });

@@ -17,7 +17,7 @@ const { objects } = clusterWith({
   [PODS]: [
     pod("ledger", READY, uses("local")),
     pod("files", READY, uses("shared")),
-    pod("pinned", READY, { nodeName, nodeSelector: { "kubernetes.io/hostname": nodeName } }),
+    pod("pinned", READY, { nodeName, nodeSelector: { disk: "ssd" } }),
     pod("replicated", READY, uses("local")),
     pod("replicated", READY, { nodeName: "kw1" }),
     pod("broken", {}, uses("local")),
@@ -81,4 +81,9 @@ test("an app does not move to workers that are cordoned or tainted", async () =>
   expect(await stoppedBy(["kw3"], ["kw1", "kw2"], closed)).toContain(
     "shop/files meanwhile (no other worker takes it)",
   );
+});
+
+test("an app moves to a worker that has the labels of its nodeSelector", async () => {
+  const stopped = await stoppedBy(["kw3"], ["kw1", "kw2"], { kw1: { labels: { disk: "ssd" } } });
+  expect(stopped).toEqual(["shop/ledger meanwhile (a local volume)"]);
 });

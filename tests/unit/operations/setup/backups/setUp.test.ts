@@ -8,6 +8,7 @@ import { upCommand } from "../../../../../operations/deploy/up";
 import { describeUnapplied } from "../../../../../operations/setup/backups/setUp";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
 import { messageWithRemedy } from "../../../../../operations/terminal/errors";
+import { clusterWith } from "../../../clients/apps/objects";
 import { place, run } from "../../../cli/standIns";
 import { S3, SECRET, git, read, useTreeWithApp } from "./treeWithApp";
 
@@ -47,7 +48,7 @@ beforeEach(() => {
       .mockReset()
       .mockImplementation(() => Promise.resolve(steps.push(name) && 0));
   }
-  jest.mocked(withStackCluster).mockReset().mockResolvedValue([]);
+  jest.mocked(withStackCluster).mockReset();
   resticEnds("exit 10");
 });
 
@@ -76,11 +77,11 @@ test("after a step that fails, a repeated command goes on without the address", 
   expect(code).toBe(0);
   expect(steps).toEqual(["up", "cluster", "claims", "check"]);
   expect(out).toMatch(/needs no change[^]*BACKUP_PING_URL[^]*Keep these[^]*passphrase/);
-  expect(read("restic-calls")).toBe("cat config --no-lock\ninit\n");
+  expect(read("restic-calls")).toBe("version\ncat config --no-lock\ninit\n");
 });
 
 test("nothing is backed up before Flux has applied the backups", async () => {
-  jest.mocked(withStackCluster).mockResolvedValue(["k8up: no such chart"]);
+  jest.mocked(withStackCluster).mockRejectedValue(new Error("k8up: no such chart"));
   const { code, out } = await setUp(S3);
   expect(code).toBe(1);
   expect(out).toContain("k8up: no such chart");
@@ -88,18 +89,56 @@ test("nothing is backed up before Flux has applied the backups", async () => {
 });
 
 test("Flux has applied a Kustomization if it has the revision of the root", () => {
-  const at = (name: string, lastAppliedRevision: string) => [
+  const at = (name: string, lastAppliedRevision: string, suspend = false) => [
     `Kustomization flux-system/${name}`,
-    { status: { lastAppliedRevision, conditions: [{ type: "Ready", message: "waiting" }] } },
+    {
+      spec: { suspend },
+      status: { lastAppliedRevision, conditions: [{ type: "Ready", message: "waiting" }] },
+    },
   ];
-  const view = new Map([at("root", "b"), at("new", "b"), at("old", "a")]);
-  expect(describeUnapplied(view, "root", ["new", "old", "absent"])).toEqual([
+  const view = new Map([at("root", "b"), at("new", "b"), at("old", "a"), at("held", "a", true)]);
+  expect(describeUnapplied(view, "root", ["new", "old", "held", "absent"])).toEqual([
     "old: waiting",
+    "held: it is suspended",
     "absent: it does not exist",
   ]);
 });
 
+test("an old restic is refused, because it reports each failure alike", async () => {
+  writeFileSync(place("restic"), "#!/bin/sh\necho restic 0.16.4 compiled with go1.22\n");
+  expect(messageWithRemedy((await setUp(S3)).failure)).toContain("0.16.4 is older than 0.17.1");
+});
+
+/** `scheduled`: namespaces. `claims`: NAMESPACE/NAME. */
+function clusterHas(scheduled: string[], ...claims: string[]) {
+  const { objects } = clusterWith({
+    "/apis/k8up.io/v1/schedules": scheduled.map((namespace) => ({
+      metadata: { name: "claims", namespace },
+      spec: { backup: { schedule: "@daily" } },
+    })),
+    "/api/v1/persistentvolumeclaims": claims
+      .map((title) => title.split("/"))
+      .map(([namespace, name]) => ({ metadata: { namespace, name }, spec: {} })),
+  });
+  const context = { pool: { cluster: () => ({ objects: () => objects }) } };
+  jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context }));
+}
+
+test("backup --all succeeds while no app has a claim", async () => {
+  clusterHas([], "gitea/gitea-shared-storage");
+  expect(await run("-s", "prod", "backup", "--all")).toMatchObject({ code: 0 });
+  expect(steps).toEqual(["cluster"]);
+});
+
+test("backup --all names a claim that it leaves out", async () => {
+  clusterHas(["shop"], "shop/data", "wiki/pages");
+  const { code, out } = await run("-s", "prod", "backup", "--all");
+  expect({ code, steps }).toEqual({ code: 5, steps: ["cluster", "claims"] });
+  expect(out).toMatch(/Nothing backs up wiki\/pages.*\n.*backup setup -n wiki$/);
+});
+
 test("backup --all saves the claims also if the cluster's backup fails", async () => {
+  clusterHas(["shop"]);
   jest.mocked(backupCommand).mockRejectedValueOnce(new Error("kc1 is off"));
   const { code, out } = await run("-s", "prod", "backup", "--all");
   expect({ code, steps }).toEqual({ code: 1, steps: ["claims"] });
