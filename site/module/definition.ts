@@ -9,27 +9,31 @@ export interface SiteDefinition {
   /**
    * What `pulumi destroy` leaves on the hypervisors. keep (default): each VM's /etc,
    * and its volumes as their onDelete says. erase: none of them, except protected and
-   * imported data (docs/operations.md#erase-a-stack). A copy always has erase.
+   * imported data (docs/operations.md#erase-a-stack). A temporary cluster always has
+   * erase.
    */
   onDestroy?: "keep" | "erase" | undefined;
   /**
-   * Makes stacks/dev.yaml the site of the throw-away stacks dev-1, dev-2 and so on:
+   * Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on:
    * docs/temporary-clusters.md. Default: the site has one lasting stack.
    */
   copies?: {
-    /** How many copies can exist at the same time, 1 to 64. */
+    /** How many temporary clusters can exist at the same time, 1 to 64. */
     count: number;
     /**
-     * Copy N adds (N - 1) times this number to each ip, to virtualIp, to addresses, and
-     * to the addresses of cluster.loadBalancer.
+     * Temporary cluster N adds (N - 1) times this number to each ip, to virtualIp, to
+     * addresses, and to the addresses of cluster.loadBalancer.
      */
     addressStep: number;
     /**
-     * Further addresses of copy 1 by name, such as INGRESS_IP. Each copy has its own in
-     * gitops.settings, and its number as COPY. Default: none.
+     * Further addresses of temporary cluster 1 by name, such as INGRESS_IP. Each has
+     * its own in gitops.settings, and its number as COPY. Default: none.
      */
     addresses?: Record<string, string | undefined> | undefined;
-    /** How long a holder keeps a copy before `copy sweep` removes it. Default: 8h. */
+    /**
+     * How long a holder keeps a temporary cluster before `copy sweep` removes it.
+     * Default: 8h.
+     */
     lifetime?: string | undefined;
   } | undefined;
   /** SSH settings for all hosts. */
@@ -149,7 +153,9 @@ export interface VmDefinition {
   renamedFrom?: string | undefined;
   /**
    * The previous hypervisor of this VM, which moves (docs/operations.md#move-a-vm)
-   * with its data. Remove the key after the next successful up.
+   * with its data. You can remove the key once an up has completed the move, and must
+   * before the previous hypervisor leaves the site. The old images stay there until
+   * you purge them.
    */
   movedFrom?: string | undefined;
   /**
@@ -809,8 +815,8 @@ export interface ClusterDefinition {
   mirrors?: Record<string, ReadonlyArray<string> | undefined>
     | undefined;
   /**
-   * true: each up gives the PersistentVolume of every claim the reclaim policy
-   * Retain, so that its data stays if the claim is deleted. Default: false.
+   * true: each up gives the PersistentVolume of every PVC the reclaim policy Retain,
+   * so that its data stays if the PVC is deleted. Default: false.
    */
   retainVolumes?: boolean | undefined;
   /**
@@ -826,8 +832,8 @@ export interface ClusterDefinition {
     /** How many backups each hypervisor keeps. Default: 7. */
     keep?: number | undefined;
     /**
-     * How often a controller makes a scheduled backup. Default: none. After claims
-     * add-backups, none means daily.
+     * How often a controller makes a scheduled backup. Default: none. After backup
+     * setup or claims add-backups, none means daily.
      */
     schedule?: "none" | "hourly" | "daily" | "weekly" | undefined;
   } | undefined;
