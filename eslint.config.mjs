@@ -196,13 +196,15 @@ export default tseslint.config(
   ),
   boundary(
     ["contract/**/*.ts"],
-    `^(?!\\.|zod$)|${up(...TOP.filter((name) => name !== "index"), "site", "components", "provider")}`,
+    "^(?!\\.|zod$)|" +
+      up(...TOP.filter((name) => name !== "index"), "site", "components", "provider"),
   ),
   boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],
-    `${up("components", "provider", "operations", "cli", "lab")}|^@pulumi/|^node:(fs|net|child_process)`,
+    up("components", "provider", "operations", "cli", "lab") +
+      "|^@pulumi/|^node:(fs|net|child_process)",
     ["site/load.ts", "site/module/process.ts", "site/stack.ts"],
   ),
   { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },

@@ -36,7 +36,10 @@ export function fillStackMarks(text: string, { stack, configStack }: AdviceTarge
     .replaceAll(COMMAND_MARK.configStack, () => option(configStack ?? stack));
 }
 
-/** Fills in the whole target. Both ends of each command stay marked, for operations/terminal/wrap.ts. */
+/**
+ * Fills in the whole target. Both ends of each command stay marked, for
+ * operations/terminal/wrap.ts.
+ */
 export function fillTargetMarks(text: string, target: AdviceTarget): string {
   const { stack = "", directory, program = "npx pulumi-microvm", passphraseFile } = target;
   const organization = stack.slice(0, stack.lastIndexOf("/") + 1);

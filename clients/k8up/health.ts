@@ -76,7 +76,7 @@ export interface ClaimBackups {
   outdated: string[];
   /** By namespace: a schedule that is invalid, or has no run. Absent if there are none. */
   neverRunning?: Record<string, string>;
-  /** By namespace: another job without a run, or why K8up has refused the Schedule. Absent: none. */
+  /** By namespace: another job without a run, or why K8up has refused the Schedule. */
   refused?: Record<string, string>;
   /** The claims that have backups, but no volume. Absent if there are none. */
   unbound?: string[];

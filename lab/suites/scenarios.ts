@@ -14,8 +14,7 @@ export const SCENARIOS_IN_CI = [
   "cli/copies",
   // A real kernel grows a disk, and writes its data at a shutdown.
   "vms/qemu",
-  // No secret is in a process, a log or a file.
-  "clusters/faults",
+  // No secret is in a process, a log or a file. The drill searches those of a cluster.
   "vms/secrets",
   // These start no VM.
   "networks/namespaces",

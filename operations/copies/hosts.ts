@@ -57,11 +57,11 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
   };
 }
 
-/** Whether the resource reserves a host for a copy, which proves that the stack is no lasting one. */
+/** Whether it reserves a host for a copy, which proves that the stack is no lasting one. */
 const isTenancyOfCopy = ({ type, inputs }: ExportedResource): boolean =>
   isResource({ type }, "Hypervisor") && inputs.copyOf !== undefined;
 
-/** Whether it is a copy's tenancy without VMs. Such a host has no data of it, and need not answer. */
+/** Whether it is a copy's tenancy without VMs. Its host has no data, and need not answer. */
 function isEmptyTenancy(one: ExportedResource): boolean {
   const { wants = [] } = one.inputs;
   return isTenancyOfCopy(one) && Array.isArray(wants) && wants.length === 0;

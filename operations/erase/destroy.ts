@@ -36,7 +36,7 @@ export interface DestroyFlags extends JobLockFlags {
 
 export async function destroyCommand(terminal: Terminal, flags: DestroyFlags): Promise<void> {
   try {
-    return await withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
+    await withJobLock(terminal, flags, (onStart) => destroyStack(terminal, flags, onStart));
   } catch (error) {
     if (!flags.erase || !(error instanceof CliError) || !isUnknownStack(error.message)) throw error;
     throw new CliError(

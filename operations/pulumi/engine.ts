@@ -123,11 +123,10 @@ export function runEngine(
     });
     const finished = pulumi.finished.finally(followAdviceFile(file("advice")));
     const isCancelled = forwardSignals(pulumi.child);
+    if (typeof display !== "function") copyOutput(pulumi.child, display);
     const [ended] = await Promise.all([
       finished,
-      typeof display === "function"
-        ? display(file("events"), finished)
-        : copyOutput(pulumi.child, display),
+      typeof display === "function" && display(file("events"), finished),
       run.onSilence && watchUnreachableHosts(file("notices"), finished, run.onSilence),
     ]);
     return {
@@ -175,7 +174,7 @@ function engineVariables(
 const chooseOutput = (display: Display): "inherit" | "text" =>
   display === "own output" && process.stdout.isTTY && process.stderr.isTTY ? "inherit" : "text";
 
-function copyOutput({ stdout, stderr }: ChildProcess, display: "own output" | "log"): undefined {
+function copyOutput({ stdout, stderr }: ChildProcess, display: "own output" | "log"): void {
   const target = display === "log" ? process.stderr : process.stdout;
   stdout?.on("data", (text: string) => target.write(text));
   if (display === "own output") stderr?.on("data", (text: string) => process.stderr.write(text));

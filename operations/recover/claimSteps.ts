@@ -78,7 +78,8 @@ export async function findDataStillMissing(
   return withSiteHosts(recovery, async (context) => {
     const lost = facts.cluster.state === "not read" ? await listClaimsWithoutData(context) : [];
     const further = lost.filter((claim) => !known.includes(claim));
-    const alsoLost = `The data of ${list(further)} is lost too. For a plan: ${ownCommand("recover")}`;
+    const alsoLost =
+      `The data of ${list(further)} is lost too. For a plan: ` + ownCommand("recover");
     const lines = [
       ...failed.lines,
       ...undecided.flatMap((one) => [

@@ -109,7 +109,7 @@ function readOpen(context: Context, host: string): Promise<HostFacts> {
   return context.pool.get(host).read(context);
 }
 
-/** A destroy releases the host. A tenancy that remains belongs to another state or to a new `up`. */
+/** A destroy releases the host. A tenancy that remains is of another state or of a new `up`. */
 function requireReleased(context: Context, host: string, facts: HostFacts): void {
   if (!hasTenancy(context, facts)) return;
   throw new ProviderError(

@@ -52,7 +52,7 @@ export function checkOnPath(program: string, attribute: string, use: string): Do
   return [localFinding(`${program} is not on PATH: ${use}`, installRemedy(attribute))];
 }
 
-/** Since 0.17.1, the exit code of restic tells a missing repository from a wrong key or password. */
+/** Since 0.17.1, restic's exit code tells a missing repository from a wrong key or password. */
 export async function checkRestic(use: string): Promise<DoctorFinding[]> {
   const missing = checkOnPath("restic", "restic", use);
   if (missing.length > 0) return missing;

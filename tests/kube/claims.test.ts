@@ -1,6 +1,7 @@
 /** The commands `claims` with the real K8up, restic and S3 server: claims/harness.ts. */
 import type { Terminal } from "../../operations/terminal/terminal";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { soakDescribe } from "../selection";
 import { testChoiceOfSnapshot } from "./claims/choice";
 import { testCopies } from "./claims/copies";
 import { testDailyCheck } from "./claims/dailyCheck";
@@ -34,8 +35,8 @@ describe("backups of claims", () => {
   testRepository();
   testDatabases();
   testCopies();
-  testPodSettings();
   testInterruptedRestores();
 });
+soakDescribe("the settings of the pods", testPodSettings);
 describe("the upkeep", testUpkeep);
 describe("the daily check", testDailyCheck);

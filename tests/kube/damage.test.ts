@@ -8,6 +8,7 @@ import { kustomizationPath } from "../../clients/flux/fluxObjects";
 import { freePorts } from "../../lab/machines/freePorts";
 import { ensureAddOn } from "../../lab/kubernetes/ensure";
 import type { Program } from "../scripts/stack";
+import { soakDescribe, soakTest } from "../selection";
 import { identity } from "../unit/clients/kube/apiServer";
 import { serveCharts } from "./addOns/charts";
 import { startHarness } from "./addOns/harness";
@@ -126,13 +127,13 @@ describe("a release of Pulumi", () => {
     expect(harness.stack.state.get("Seed a")?.outputs).toMatchObject({ revision: 1 });
   });
 
-  test("does not miss a Job, a hook, or an object without Helm's label", async () => {
+  soakTest("does not miss a Job, a hook, or an object without Helm's label", async () => {
     await sh(`kubectl -n a delete job/once cm/hook
       kubectl -n a label service web app.kubernetes.io/managed-by-`);
     expect(await preview(seed("a"))).toBe("");
   });
 
-  test("is scaled up again", async () => {
+  soakTest("is scaled up again", async () => {
     await sh("kubectl -n a scale deployment web --replicas=0");
     expect(await preview(seed("a"))).toContain("Deployment a/web is scaled to 0");
     await converge(seed("a"));
@@ -147,7 +148,7 @@ describe("a release of Pulumi", () => {
     await converge(seed("a"));
   });
 
-  test("names a failing pod with its cause, until it runs", async () => {
+  soakTest("names a failing pod with its cause, until it runs", async () => {
     const { cluster } = harness;
     const path = "/apis/apps/v1/namespaces/a/deployments/web";
     await sh("kubectl -n a run web-1 --image=a --labels=app=web");
@@ -188,7 +189,7 @@ describe("a release of Pulumi", () => {
     await converge(seed("a", { app: "b" }));
   });
 
-  test("is refused by a policy, but not by a webhook that may come back", async () => {
+  soakTest("is refused by a policy, but not by a webhook that may come back", async () => {
     const changed = seed("a", { app: "b", note: "b", port: 81 });
     await policy.add(harness.cluster, "a");
     expect(await refusal(changed)).toMatch(/would refuse ConfigMap a\/web: .*need an owner/);
@@ -210,7 +211,7 @@ describe("a release of Pulumi", () => {
     expect(await sh("kubectl -n a get pvc data -o yaml")).not.toContain("deletionTimestamp");
   });
 
-  test("stays without its seed, and is installed again only if it is gone", async () => {
+  soakTest("stays without its seed, and is installed again only if it is gone", async () => {
     const program = seed("a", { app: "b", size: "" });
     await harness.stack.destroy();
     expect(harness.stack.warnings.at(-1)).toContain("it is not uninstalled");
@@ -230,7 +231,7 @@ test("invalid values are refused before the namespace exists, and are not quoted
   expect(await sh("kubectl get namespaces,configmaps -o name")).not.toMatch(/\/(b|web)$/m);
 });
 
-describe("Flux's manifests", () => {
+soakDescribe("Flux's manifests", () => {
   const group = "example.org";
   function flux(app?: string): Program {
     const text = [
@@ -296,7 +297,7 @@ describe("Flux's manifests", () => {
   });
 });
 
-test("a release of Flux is restored by the printed command, and does not stay", async () => {
+soakTest("a release of Flux is restored by the printed command, and does not stay", async () => {
   const charts = await serveCharts(harness);
   try {
     const chart = { kind: "repository", url: charts.url, name: "cilium", version: "1.20.0" };

@@ -15,7 +15,7 @@ import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
 import { run } from "../../support/command";
 import { CASES, copyCase } from "../fixtures/gitops-cases/cases";
 import { REFUSED, RESULTS, VARIABLES } from "../fixtures/substitutions";
-import { byName, soakTest, spread } from "../selection";
+import { byName, soakDescribe, soakTest, spread } from "../selection";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
@@ -137,7 +137,7 @@ soakTest(
   180_000,
 );
 
-describe("the reader agrees with Flux", () => {
+soakDescribe("the reader agrees with Flux", () => {
   const FILES = [
     ...["README.md", "a.png", "x.tar.gz", ".sops.yaml", ".gitattributes", ".github/ci.yaml"],
     ...["apps/a.yaml", "apps/A.yaml", "apps/.flux.yaml", "apps/text", "apps/web/b.yaml", "#c"],

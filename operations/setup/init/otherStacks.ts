@@ -1,4 +1,4 @@
-/** What other stacks reserve on a host: by its records, and by the sites of this repository. Pure. */
+/** What other stacks reserve on a host: by its records, and by this repository's sites. Pure. */
 import { z } from "zod";
 import { shownPath } from "../../../base/project";
 import { parseRecord, refuseNewerRecord } from "../../../base/record";

@@ -4,8 +4,8 @@
  *
  * An example: the `up` of `dev-2`, a temporary copy of a site, was killed, and its state lacks a
  * VM.
- * 1. `erasureScopeOfTenancy` reads the stack's claim, the record that reserves its part of the host.
- *    The claim names the VM, and says that the stack is a copy.
+ * 1. `erasureScopeOfTenancy` reads the stack's claim, the record that reserves its part of the
+ *    host. The claim names the VM, and says that the stack is a copy.
  * 2. `objectsOn` lists the images and the records of the stack.
  * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
  */

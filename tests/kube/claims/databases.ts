@@ -8,6 +8,7 @@ import { podApiPath, podsApiPath } from "../../../operations/backups/claims/pods
 import { run } from "../../../support/command";
 import { blocks, section } from "../../documents";
 import { soon } from "../storage";
+import { SOAK, byName } from "../../selection";
 import { backups } from "./harness";
 import { BackupNamespace } from "./namespace";
 
@@ -165,9 +166,9 @@ async function followRecipe(space: BackupNamespace, recipe: Recipe) {
 }
 
 export function testDatabases() {
-  beforeAll(() => ensureDebianPackages(["sqlite3", "postgresql"]));
+  beforeAll(() => ensureDebianPackages(SOAK ? ["sqlite3", "postgresql"] : ["sqlite3"]));
 
-  test.concurrent.each(RECIPES)(
+  test.concurrent.each(byName(RECIPES, ({ name }) => name, ["notes"]))(
     "the recipe for $title restores a database in use",
     async (recipe) => {
       const space = await BackupNamespace.create(`dump-${recipe.name}`);

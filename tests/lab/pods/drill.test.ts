@@ -66,6 +66,8 @@ test("one up leads to apps that answer, and that write to their claims", async (
   // Proves that the processes were sampled.
   expect(seen).toContain("provider/main.js");
   expect(leaks(seen, site.secrets)).toEqual([]);
+  // A join token is gzip in base64.
+  expect(seen.match(/H4sI[\w+/]{200}/)).toBeNull();
   ca = await caFingerprint("kc1");
   expect(await callApp(HELLO)).toBe("Hello from the lab! This is visit 1.\n");
   for (const item of ITEMS) await callApp(`${SHOP}/add/${item}`);

@@ -1,6 +1,7 @@
 /** The list of findings: worse never looks better, and each cause is said once. */
 import fc from "fast-check";
 import { listFaultsWithDrift } from "../../../../operations/plan/drift";
+import { knownRows } from "../../../../operations/stack/stack";
 import { listStackFindings } from "../../../../operations/status/findings/list";
 import { NOTHING_OBSERVED } from "../../../../operations/status/findings/observedStack";
 import type { ObservedStack } from "../../../../operations/status/findings/observedStack";
@@ -72,14 +73,14 @@ function killHost(stack: ObservedStack, host: string): void {
   const reason = `${host}: no route`;
   const unread = { condition: "unread", reason };
   set(
-    stack.hypervisors.find(({ name }) => name === host),
+    knownRows(stack.hypervisors).find(({ name }) => name === host),
     { state: "unreachable", reason },
   );
   set(stack.clusterBackups?.unread, { [host]: "unreachable" });
-  for (const vm of stack.vms.filter(({ hypervisor }) => hypervisor === host)) {
+  for (const vm of knownRows(stack.vms).filter(({ hypervisor }) => hypervisor === host)) {
     set(vm, { ...unread, running: null });
     set(
-      stack.members.find(({ name }) => name === vm.name),
+      knownRows(stack.members).find(({ name }) => name === vm.name),
       { ...unread, state: "unknown" },
     );
   }
@@ -113,10 +114,10 @@ const HARMS: Record<string, Harm> = {
     says: /A recovery has not ended/,
     add: (stack) => set(stack, { isInRecovery: true }),
   },
-  "disk full": { says: /99% full/, add: ({ disks }) => disks?.push(diskWith(99, 1, 0)) },
+  "disk full": { says: /99% full/, add: ({ disks }) => disks.push(diskWith(99, 1, 0)) },
   "disk unread": {
     says: /free space .* not read/,
-    add: ({ disks }) => disks?.push({ host: "hv3", unwrittenKiB: 0 }),
+    add: ({ disks }) => disks.push({ host: "hv3", unwrittenKiB: 0 }),
   },
   "old backup": {
     says: /The newest .* is of 2020-01-01/,

@@ -30,7 +30,8 @@ let steps: string[];
 
 /** The exit codes are those of restic: 10 without a repository, and 12 for a wrong password. */
 function resticEnds(open: string, create = "exit 0") {
-  const script = `echo "$*" >>'${place("restic-calls")}'\ncase $1 in cat) ${open} ;; init) ${create} ;; esac`;
+  const script = `echo "$*" >>'${place("restic-calls")}'
+    case $1 in cat) ${open} ;; init) ${create} ;; esac`;
   writeFileSync(place("restic-calls"), "");
   writeFileSync(place("restic"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
