@@ -155,7 +155,7 @@ esac
     expect(await run(["web", "kc1"])).toEqual(lines);
     expect(await run(["kc1"], { ssh: true })).toEqual([OTHER.publicKey]);
     const changes = fs.readFileSync(project("calls"), "utf8").match(/^config (set|rm) .*/gm);
-    const options = "--stack=lab --non-interactive --color=never";
+    const options = "--non-interactive --color=never --stack=lab";
     expect(changes).toEqual(
       ["web", "kc1"].map((vm) => `config set --secret guestKey-${vm} ${options}`),
     );

@@ -1,6 +1,6 @@
 /** Splits text into words as a POSIX shell does, without any expansion. Pure. */
 
-const PART = /'([^']*)'|"((?:[^"\\]|\\.)*)"|\\(.)|([^\s'"\\#]+)|(\s+)|(#)|(.)/gs;
+const PART = /'([^']*)'|"([^"\\]*(?:\\.[^"\\]*)*)"|\\(.)|([^\s'"\\#]+)|(\s+)|(#)|(.)/gs;
 
 /** Splits a line up to an unquoted `#`, as Python's shlex does. Undefined for an open quote. */
 export function splitShellWords(line: string): string[] | undefined {

@@ -151,10 +151,13 @@ describe("the faults of the stack", () => {
   const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
   test.each([
     ["FluxHandOver flux", fault],
-    ["data of shop/data", { kind: "survey", survey: { apps: { unready: [], claims: [gone] } } }],
+    [
+      "data of shop/data",
+      { kind: "survey", urn, survey: { apps: { unready: [], claims: [gone] } } },
+    ],
     [
       "disk of hv1",
-      { kind: "survey", survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },
+      { kind: "survey", urn, survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },
     ],
   ])("come from the preview if nothing changes: %s", async (object, notice) => {
     const context = jest.spyOn(StackHosts.prototype, "context");

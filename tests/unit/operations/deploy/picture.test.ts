@@ -12,6 +12,7 @@ import { readRecording } from "../../../previewRecordings";
 jest.mock("../../../../operations/pulumi/engine", () => ({ runPulumiPreview: jest.fn() }));
 jest.mock("../../../../operations/terminal/question", () => ({ askYesNo: jest.fn() }));
 jest.mock("../../../../operations/pulumi/stacks", () => ({
+  readBackendUrl: () => Promise.resolve("file://~"),
   watchState: jest.fn(),
   exportAfterSuccessfulUp: jest.fn(),
 }));

@@ -30,7 +30,7 @@ test("writes the secret output with mode 0600, and prints no part of it", async 
   expect(readFileSync(file(), "utf8")).toBe("apiVersion: v1\nhunter2\n");
   expect(statSync(file()).mode & 0o777).toBe(0o600);
   expect(out).toBe(`Stack: prod\n${file()} is written. Use it: export KUBECONFIG=${file()}`);
-  expect(calls().at(-1)).toMatch(/^stack output --json --show-secrets --stack=prod/);
+  expect(calls().at(-1)).toMatch(/^stack output --json --show-secrets .*--stack=prod/);
 });
 
 test("after a failed first up, the state has it, but the stack has no outputs", async () => {

@@ -46,8 +46,7 @@ test("the basis has the reports of all sites, and what the plan creates", () => 
 });
 
 test("only the cause of a failure tells a refused loss", () => {
-  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "unconfirmed" }))).toBe(true);
-  expect(hasUnconfirmedLoss(lines({ kind: "failure", cause: "input", what: "unconfirmed" }))).toBe(
-    false,
-  );
+  const failure = { kind: "failure", urn: "", host: "hv1", what: "unconfirmed" };
+  expect(hasUnconfirmedLoss(lines({ ...failure, cause: "unconfirmed" }))).toBe(true);
+  expect(hasUnconfirmedLoss(lines({ ...failure, cause: "input" }))).toBe(false);
 });

@@ -10,7 +10,7 @@ import { siteTypes } from "../../../../tools/schema/siteTypes";
 const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
 
 const HEAD = `import { defineSite } from "./define";
-import type { SiteDefinition, VmDefinition } from "../../../../site/module/definition";
+import type { SiteDefinition, VmDefinition } from "./definition";
 const worker = (n: number) =>
   ({ hypervisor: "hv1", profile: "node", role: "worker", ip: \`192.0.2.\${30 + n}\` }) as const;
 const hv1 = { address: "a", ssh: { hostKey: "k" } };
