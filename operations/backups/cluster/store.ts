@@ -80,9 +80,9 @@ export function resticEnvironment(repository: string, cache: string): NodeJS.Pro
 /** The first line of restic's errors. If a time limit ends it, it complains about the signal. */
 export const resticCause = (stderr: string): string =>
   stderr
+    .replace(/.*signal .* received[^]*/, "")
     .split("\n")
-    .find((line) => line.trim() && !/signal .* received|context canceled/.test(line)) ??
-  "the store does not answer";
+    .find((line) => line.trim()) ?? "the store does not answer";
 
 /** Reads a repository, and takes no lock in it. */
 export class ResticReader {

@@ -44,8 +44,8 @@ END
   return 1
 }
 
-# Filters the errors of restic. If a time limit ends it, it complains about the signal instead.
-without_interruption() { grep -v -e 'signal .* received' -e 'context canceled' || true; }
+# Filters the errors of restic. If a time limit ends it, all that follows the signal is noise.
+without_interruption() { sed '/signal .* received/,$d'; }
 
 # probe_repository: prints its configuration, or returns 10 if it does not exist. restic would try a
 # silent store for 15 minutes. Only the clock shows that the limit has ended it, because BusyBox's
