@@ -54,6 +54,13 @@ test("a size below that of the image is refused", async () => {
   expect(fs.statSync(box.path("microvms/kc1/var.img")).size).toBe(2 * 1024 * 1024);
 });
 
+test("the script refuses that too, for an image that has grown since the provider's look", () => {
+  expect(box.run("volume-apply", volume(box, { bytes: "131072" }))).toMatchObject({ code: 0 });
+  const { output } = box.run("volume-apply", volume(box, { known: "yes" }));
+  expect(output).toContain("a volume never shrinks");
+  expect(fs.statSync(box.path("microvms/kc1/var.img")).size).toBe(131072);
+});
+
 test("an image that is missing is not made anew, by the provider or by its script", async () => {
   await stack.up(program(1));
   fs.rmSync(box.path("microvms/kc1/var.img"));
