@@ -2,6 +2,7 @@
 import { createHash } from "node:crypto";
 import { buffer } from "node:stream/consumers";
 import { pack } from "tar-stream";
+import { z } from "zod";
 
 /** By path: the content of a file, or the target of a link. */
 export type TarFiles = Record<string, Buffer | string | { link: string }>;
@@ -75,11 +76,12 @@ export function dockerLayout({ layer, config }: LabImage, ...names: string[]): T
 
 /** The layout of Docker with containerd's store. Its index lists linux/386, which is left out. */
 export function ociLayout({ layer, config, manifest }: LabImage, name: string): TarFiles {
+  const platform = z.object({ os: z.string(), architecture: z.string() }).parse(JSON.parse(config));
   const absent = ociDescriptor("manifest.v1+json", "absent");
   const platforms = JSON.stringify({
     schemaVersion: 2,
     manifests: [
-      ociDescriptor("manifest.v1+json", manifest),
+      { ...ociDescriptor("manifest.v1+json", manifest), platform },
       { ...absent, platform: { os: "linux", architecture: "386" } },
     ],
   });

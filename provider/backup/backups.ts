@@ -75,7 +75,8 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
   throw new ProviderError(
     "input",
     `the site has no public key to encrypt backups of ${name} with`,
-    "Create a key with age-keygen, and do not store it on a host. Set its public key in the " +
+    `Set up backups in a bucket: ${ownCommand("backup setup ADDRESS")}\n` +
+      "  Or create a key with age-keygen, and keep it off the hosts. Set its public key in the " +
       `site, cluster.backup.recipients: [age1...], and run: ${ownCommand("up")}`,
   );
 }
