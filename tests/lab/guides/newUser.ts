@@ -120,7 +120,8 @@ export class NewUser {
   private async copyCompiled(): Promise<void> {
     this.copySources();
     cpSync(join(checkout, "bin"), join(this.published, "bin"), { recursive: true });
-    for (const part of ["templates", "bin/cli"]) useLabCharts(join(this.published, part));
+    for (const part of ["templates", "bin/cli", "bin/operations"])
+      useLabCharts(join(this.published, part));
     // `npm pack` would compile the copy.
     const scripts = ["scripts.prepare", "scripts.prepack"];
     await run(["npm", "pkg", "delete", ...scripts, "--prefix", this.published]);
@@ -132,7 +133,7 @@ export class NewUser {
     const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
     const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
     await git("init", "--quiet");
-    for (const part of ["templates", "cli"]) useLabCharts(join(this.published, part));
+    for (const part of ["templates", "operations"]) useLabCharts(join(this.published, part));
     await git("add", "--all");
     await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
   }
