@@ -64,7 +64,7 @@ const OPERATIONS = [
 const LAYERS = [
   ["main", "plugin"],
   ["protocol"],
-  ["survey"],
+  ["commands"],
   ["resources"],
   ["lifecycle"],
   ["rollout"],

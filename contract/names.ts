@@ -121,3 +121,6 @@ export const K0S_DATA_DIRECTORY = "/var/lib/k0s";
  * creation would conflict with the first one.
  */
 export const OWN_FIELD_MANAGER = "pulumi-microvm";
+
+/** The PVC that has the repositories of Gitea, unless its values name another. */
+export const GITEA_CLAIM = "gitea-shared-storage";

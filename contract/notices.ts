@@ -103,7 +103,7 @@ export type ServiceOutage = z.infer<typeof serviceOutage>;
 const hostLeftoverKind = z.enum(["nothing", "kept", "erased"]);
 export type HostLeftoverKind = z.infer<typeof hostLeftoverKind>;
 
-/** If this variable is set, a refresh also sends the survey of provider/survey/data.ts. */
+/** If this variable is set, a refresh also sends the survey of observation/data.ts. */
 export const DATA_SURVEY_ENV = "PULUMI_MICROVM_SURVEY";
 
 const notice = <Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fields: Fields) =>

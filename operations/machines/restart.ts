@@ -14,8 +14,10 @@ import type { ExitCode } from "../terminal/errors";
 import { askYesNo } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { planRestart, stackVmNames, restartVms } from "./restartVms";
-import type { ContextMaker, RestartPlan, VmToRestart } from "./restartVms";
+import { planRestart, restartVms } from "../../provider/commands/restart";
+import type { ContextMaker, RestartPlan, VmToRestart } from "../../provider/commands/restart";
+import { selectResources } from "../pulumi/resources";
+import type { StackResource } from "../stack/stack";
 
 /** Only a last resort: each step has its own limit. */
 const MAX_SECONDS = 7 * 24 * 3600;
@@ -155,3 +157,6 @@ async function carryOut(
     `To continue, run: ${ownCommand(`restart ${[...left].join(" ")}`)}`,
   );
 }
+
+const stackVmNames = (resources: readonly StackResource[]): string[] =>
+  selectResources(resources, "MicroVm").flatMap(({ inputs }) => inputs.name ?? []);

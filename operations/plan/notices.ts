@@ -2,7 +2,7 @@
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
-import type { DataSurvey } from "../../provider/survey/data";
+import type { DataSurvey } from "../../observation/data";
 import { compareUrn } from "../pulumi/urn";
 import type { SecretHidingReader } from "../pulumi/values";
 

@@ -7,7 +7,7 @@ import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import { list, plural } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
-import { findStrayDirectories } from "../../provider/survey/directories";
+import { findStrayDirectories } from "../../observation/directories";
 import type { RestoreLosses } from "../backups/claims/restic";
 import { withClaimWork } from "../backups/claims/work";
 import { withSiteHosts } from "../stack/siteHosts";

@@ -5,7 +5,7 @@ import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
-import { searchMemberDisks } from "../../provider/survey/directories";
+import { searchMemberDisks } from "../../observation/directories";
 import { listClaimBackupsInStores } from "../backups/cluster/search";
 import type { BackupSearch } from "../backups/cluster/search";
 import type { ClaimFacts } from "./claimFacts";

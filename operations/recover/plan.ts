@@ -2,10 +2,10 @@
 import { listPersistentVolumes } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
+import { GITEA_CLAIM } from "../../contract/names";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { Context } from "../../provider/lifecycle/resource";
-import { GITEA_CLAIM } from "../../provider/resources/member/giteaVolume";
-import { readRecoveryRecord } from "../../provider/survey/recoveryRecord";
+import { readRecoveryRecord } from "../../observation/recoveryRecord";
 import type { SiteModel } from "../../site/model";
 import {
   findBackupIdentities,

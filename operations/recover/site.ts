@@ -6,7 +6,7 @@ import { k0sDataVolumes } from "../../components/providerInputs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
-import { lookAtForgottenHost } from "../../provider/resources/hypervisor/returned";
+import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import type { SiteModel } from "../../site/model";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";

@@ -11,7 +11,7 @@ import {
 import type { UnreadyWorkload } from "../../clients/apps/unready";
 import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
-import { removeRecoveryRecord, writeRecoveryRecord } from "../../provider/survey/recoveryRecord";
+import { removeRecoveryRecord, writeRecoveryRecord } from "../../observation/recoveryRecord";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";

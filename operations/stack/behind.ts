@@ -5,7 +5,7 @@ import { findNewerCommit, staleCheckoutRefusal } from "../../clients/git/behind"
 import type { NewerCommit } from "../../clients/git/behind";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { unlessThrown } from "../../contract/errors";
-import { isApiStopped } from "../../provider/lifecycle/stoppedApi";
+import { isApiStopped } from "../../observation/stoppedCluster";
 import { isResource } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";

@@ -4,9 +4,11 @@ import { stackOwnership } from "../../base/ownership";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { pulumiProjectCommand } from "../../contract/commands";
 import { inputs } from "../../contract/resources/hypervisor";
+import { requireMachineId } from "../../observation/machineId";
+import { ownVms } from "../../observation/stackRecords";
 import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
 import type { Context } from "../../provider/lifecycle/resource";
-import { recordedOnDestroy, ownVms } from "../../provider/resources/hypervisor/hostRecords";
+import { recordedOnDestroy } from "../../provider/resources/hypervisor/hostRecords";
 import { destroyScope } from "../../provider/resources/hypervisor/onDestroy";
 import {
   erasureScopeOfTenancy,
@@ -14,7 +16,6 @@ import {
   listStack,
 } from "../../provider/resources/hypervisor/stackObjects";
 import type { ErasePaths, Scope } from "../../provider/resources/hypervisor/stackObjects";
-import { requireMachineId } from "../../provider/resources/shared/fields";
 import type { StackResource } from "./stack";
 
 export interface HostData {

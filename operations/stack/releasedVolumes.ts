@@ -16,8 +16,8 @@ import {
 } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
+import { apiStoppedError, isApiStopped } from "../../observation/stoppedCluster";
 import type { Context } from "../../provider/lifecycle/resource";
-import { apiStoppedError, isApiStopped } from "../../provider/lifecycle/stoppedApi";
 import { pvClaimNames, coverageOf, unboundIn } from "../../provider/resources/retention/retain";
 
 /** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */

@@ -6,6 +6,7 @@ import { within } from "../../base/wait";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ownCommand } from "../../contract/commands";
 import type { ProviderConfig } from "../../contract/resources/config";
+import { pendingMemberMoves } from "../../observation/guests";
 import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
 import { HostPool } from "../../provider/lifecycle/pool";
 import { RESOURCES_BY_TOKEN } from "../../provider/resources";
@@ -15,7 +16,6 @@ import {
   objectsOn,
 } from "../../provider/resources/hypervisor/stackObjects";
 import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
-import { pendingMemberMoves } from "../../provider/resources/member/view";
 import { listOutdatedImages, purgeOutdatedImage } from "../../provider/resources/move/outdated";
 import { drainHost, undrainHost } from "../../provider/rollout/hostDrain";
 import {

@@ -2,8 +2,8 @@
 import { collectFailedReads } from "../../base/partialReads";
 import type { FailedRead } from "../../base/partialReads";
 import type { Notice } from "../../contract/notices";
-import { surveyResourceData } from "../../provider/survey/data";
-import type { DataSurvey } from "../../provider/survey/data";
+import { surveyResourceData } from "../../observation/data";
+import type { DataSurvey } from "../../observation/data";
 import { ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
 import { withOpenHosts } from "../stack/stackHosts";

@@ -6,7 +6,7 @@ import type { ClaimBackup } from "../../clients/k8up/health";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { list, plural, shortList } from "../../contract/plural";
-import type { AppsStatus } from "../../provider/survey/apps";
+import type { AppsStatus } from "../../observation/apps";
 import {
   adviseRestoreFirst,
   claimRowNames,

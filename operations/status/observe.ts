@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
-import { observeClusterBackups } from "../../provider/survey/data";
+import { observeClusterBackups } from "../../observation/data";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
 import { buildClusterLayout } from "../stack/hostLoss/layout";

@@ -1,7 +1,7 @@
 /** The status of a stack on a terminal: its tables, then its findings and the verdict. Pure. */
 import { list, shortList } from "../../contract/plural";
 import { formatSize, formatRoundedSize } from "../../contract/sizes";
-import type { AppsStatus } from "../../provider/survey/apps";
+import type { AppsStatus } from "../../observation/apps";
 import type { HostLoss } from "../stack/hostLoss/losses";
 import { describeLostServices, hostLossColumns } from "../stack/hostLoss/table";
 import type { RetentionStatus } from "../stack/releasedVolumes";

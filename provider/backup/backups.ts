@@ -3,27 +3,14 @@
  * guest's reach, and a second hypervisor gets a copy: docs/design.md#backups.
  */
 import type { Writable } from "node:stream";
-import { ProviderError, errorText } from "../../base/errors";
+import { ProviderError } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { ownCommand } from "../../contract/commands";
 import { copyOlderBackups, copyNew } from "./copies";
-import { compareByName, collectBackups, listOn } from "./hosts";
-import type { BackupHosts, BackupOnHost } from "./hosts";
+import { collectBackups } from "./hosts";
 import type { BackupConfig, ClusterConfig } from "../../contract/resources/config";
-
-export interface ClusterBackup {
-  /** `20261218T235800Z.tar.gz.age`. Names sort by time. */
-  name: string;
-  bytes: number;
-  /** Hypervisors that have it. */
-  hosts: string[];
-}
-
-export interface BackupListing {
-  backups: ClusterBackup[];
-  /** Hypervisor -> why its backups could not be listed. */
-  unread: Map<string, string>;
-}
+import { listOn } from "../../observation/backups";
+import type { BackupHosts, BackupOnHost, ClusterBackup } from "../../observation/backups";
 
 const ALL = 1_000_000;
 
@@ -79,40 +66,6 @@ function requireBackup({ name, backup }: ClusterConfig): BackupConfig {
       "  Or create a key with age-keygen, and keep it off the hosts. Set its public key in the " +
       `site, cluster.backup.recipients: [age1...], and run: ${ownCommand("up")}`,
   );
-}
-
-/**
- * Lists all backups, the oldest first. If a hypervisor does not answer or is in maintenance, only
- * its backups are missing. `silent`: hypervisors that are known not to answer.
- */
-export async function listBackups(
-  pool: BackupHosts,
-  call: Call,
-  silent: readonly string[] = [],
-): Promise<BackupListing> {
-  const found = new Map<string, ClusterBackup>();
-  const unread = new Map<string, string>();
-  const hosts = pool.names().filter((host) => pool.closed(host) === undefined);
-  for (const host of pool.names()) {
-    if (pool.closed(host) === "in maintenance") unread.set(host, "in maintenance");
-  }
-  for (const host of silent) unread.set(host, "unreachable");
-  await Promise.all(
-    hosts
-      .filter((host) => !unread.has(host))
-      .map(async (host) => {
-        try {
-          for (const { name, bytes } of await listOn(pool, call, host)) {
-            const known = found.get(name)?.hosts ?? [];
-            found.set(name, { name, bytes, hosts: [...known, host].sort() });
-          }
-        } catch (error) {
-          if (call.signal.aborted) throw error;
-          unread.set(host, errorText(error));
-        }
-      }),
-  );
-  return { backups: [...found.values()].sort(compareByName), unread };
 }
 
 /** Writes a backup to `target`. It stays encrypted. */

@@ -4,8 +4,9 @@
  */
 import { errorText } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
-import { collectBackups, controllersOnHost, copyBackup, listOn, otherBackupHosts } from "./hosts";
-import type { BackupHosts } from "./hosts";
+import { controllersOnHost, listOn } from "../../observation/backups";
+import type { BackupHosts } from "../../observation/backups";
+import { collectBackups, copyBackup, otherBackupHosts } from "./hosts";
 
 export interface Copying {
   pool: BackupHosts;

@@ -1,56 +1,14 @@
-/** Lists the encrypted backups on the hypervisors, and copies them between hypervisors. */
+/** Collects the encrypted backups on a hypervisor, and copies them between hypervisors. */
 import { PassThrough } from "node:stream";
 import { controllerMembers } from "../../clients/k0s/members";
-import { isController } from "../../contract/names";
 import { errorText } from "../../base/errors";
-import type { HostClient } from "../../clients/host/host";
-import type { Call, ScriptOperation } from "../../clients/host/operation";
-import type { ClusterClient } from "../../clients/k0s/access";
-import type { ClusterConfig } from "../../contract/resources/config";
-
-/** The part of a hypervisor that backups use. Tests replace it. */
-export interface BackupHost extends Pick<HostClient, "ask" | "transfer"> {
-  read(call: Call): Promise<{ machineId: string }>;
-  operate(call: Call, operation: ScriptOperation): Promise<unknown>;
-}
-
-/** The part of the pool of hosts that backups use. */
-export interface BackupHosts {
-  cluster(): Pick<ClusterClient, "config" | "survivor">;
-  get(host: string): BackupHost;
-  names(): string[];
-  closed(host: string): string | undefined;
-}
+import type { Call } from "../../clients/host/operation";
+import { controllersOnHost } from "../../observation/backups";
+import type { BackupHosts } from "../../observation/backups";
 
 const TRANSFER_SECONDS = 3600;
 /** For a site that no longer has `backup`. */
 const DEFAULT_KEEP = 7;
-
-export interface BackupOnHost {
-  name: string;
-  bytes: number;
-  /** The hypervisor has moved it to a directory that no guest can access. */
-  isKept: boolean;
-}
-
-/**
- * A host reports this name, and it becomes a file name on other machines. So it must be checked.
- */
-const NAME = /^\d{8}T\d{6}Z\.tar\.gz\.age$/;
-
-/** Lists the backups on a hypervisor, the oldest first. */
-export async function listOn(pool: BackupHosts, call: Call, host: string): Promise<BackupOnHost[]> {
-  const { config } = pool.cluster();
-  const parameters = { cluster: config.name, vms: controllersOnHost(config, host).join(" ") };
-  const lines = await pool.get(host).ask(call, "backup-list", parameters);
-  return lines
-    .map((line) => {
-      const [, name = "", bytes = "", where] = line.split("\t");
-      return { name, bytes: Number(bytes), isKept: where === "kept" };
-    })
-    .filter(({ name }) => NAME.test(name))
-    .sort(compareByName);
-}
 
 /**
  * Moves the backups of a hypervisor's controllers from their shares to a directory of the
@@ -95,17 +53,9 @@ export async function copyBackup(
   }
 }
 
-export const controllersOnHost = ({ members }: ClusterConfig, host: string): string[] =>
-  Object.entries(members)
-    .filter(([, member]) => isController(member.role) && member.host === host)
-    .map(([name]) => name);
-
 /** All other hypervisors that may be contacted. Those with controllers come first. */
 export function otherBackupHosts(pool: BackupHosts, host: string): string[] {
   const controllers = controllerMembers(Object.values(pool.cluster().config.members));
   const hosts = new Set([...controllers.map((one) => one.host), ...pool.names()]);
   return [...hosts].filter((one) => one !== host && pool.closed(one) === undefined);
 }
-
-export const compareByName = (a: { name: string }, b: { name: string }): number =>
-  a.name < b.name ? -1 : 1;

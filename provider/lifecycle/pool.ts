@@ -1,39 +1,19 @@
-/** The machines of one provider process. Each has one connection and one probe. */
-import { ClusterClient } from "../../clients/k0s/access";
-import type { MemberConnector } from "../../clients/k0s/access";
-import { K0sGuest } from "../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../base/errors";
+/** The connections of one provider process, with the limits, queues and lock of its changes. */
 import { ClusterHelmReleases } from "../../clients/helm/releases";
 import { HostPathChecker } from "../../clients/host/faults";
 import { ClusterLock } from "../rollout/clusterLock";
 import { MemberRollout, RolloutQueue } from "../rollout/rollout";
-import { GUEST_PROBE } from "../../clients/host/facts/guestFacts";
-import type { GuestFacts } from "../../clients/host/facts/guestFacts";
-import { HOST_PROBE } from "../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ReportedHostFailures } from "../../clients/host/failures";
-import type { GuestAddress } from "../../clients/host/guest";
-import { GuestLogin } from "../../clients/host/guestLogin";
-import { callFromWait } from "../../clients/host/operation";
-import { hostOfMember } from "../../clients/host/vmPlace";
-import { MachineClient } from "../../clients/host/host";
-import type { HostClient } from "../../clients/host/host";
-import { requireHostConfig, hostNameNow } from "../../base/configSchema";
-import type { ClosedHostReason, HostConfig, ProviderConfig } from "../../base/configSchema";
-import { connectSsh } from "../../clients/ssh/connection";
-import { SshTransport } from "../../clients/ssh/transport";
-import type { SshConnector } from "../../clients/ssh/transport";
+import { hostNameNow } from "../../base/configSchema";
 import { TaskLimiter } from "../../base/limit";
 import { getOrCreate } from "../../contract/collections";
-import { NoAnswerCache } from "../../base/silences";
+import { SiteConnections } from "../../observation/connections";
 
 const BUILDS_AT_ONCE = 2;
 /** Each copy asks the host which paths it lacks. Parallel copies would send shared paths twice. */
 const COPIES_PER_HOST = 1;
 /** Long work on images leaves SSH sessions for everything else. */
 const VOLUMES_PER_HOST = 3;
-/** The engine reads a few resources at a time. Each would wait for a dead hypervisor again. */
-const UNREACHABLE_SECONDS = 60;
 
 export interface HostLimits {
   /** VMs that start, stop or restart. */
@@ -44,15 +24,7 @@ export interface HostLimits {
   copies: TaskLimiter;
 }
 
-interface KnownGuest {
-  host: MachineClient<GuestFacts>;
-  login: GuestLogin;
-}
-
-export class HostPool {
-  private readonly hypervisors = new Map<string, HostClient>();
-  /** Machines by the name of their hypervisor, and guests by `NAME@ADDRESS`. */
-  private readonly guests = new Map<string, Map<string, KnownGuest>>();
+export class HostPool extends SiteConnections {
   private readonly limits = new Map<string, HostLimits>();
   private readonly faultsOf = new Map<string, HostPathChecker>();
   /** Machine-id -> the name under which it was found first. */
@@ -74,39 +46,12 @@ export class HostPool {
   readonly clusterLock: ClusterLock = new ClusterLock({
     names: () => this.names().filter((name) => this.closed(name) === undefined),
     get: (name) => this.get(name),
-    forRenewal: (name) => (this.lockConnections ??= new HostPool(this.config)).get(name),
+    forRenewal: (name) => (this.lockConnections ??= new SiteConnections(this.config)).get(name),
   });
 
-  /** Set before the first change of this process. Previews and refreshes only read. */
-  isChanging = false;
-  /** Guests and APIs that have not answered. */
-  readonly silences = new NoAnswerCache(() => !this.isChanging);
-  /** `status` logs in to each member of the cluster. A pass of the engine must be cheaper. */
-  readsAllMembers = false;
-
-  private lockConnections: HostPool | undefined;
-  private access: ClusterClient | undefined;
+  private lockConnections: SiteConnections | undefined;
   private memberChanges: MemberRollout | undefined;
   private addOns: ClusterHelmReleases | undefined;
-
-  /** `onSilence` learns of a hypervisor that does not answer, before the attempts are over. */
-  constructor(
-    readonly config: ProviderConfig,
-    private readonly onSilence?: (host: string, error: ProviderError) => void,
-  ) {}
-
-  cluster(): ClusterClient {
-    if (this.access !== undefined) return this.access;
-    const { cluster } = this.config;
-    if (cluster !== undefined) {
-      return (this.access = new ClusterClient(this.members(), cluster, this.silences));
-    }
-    throw new ProviderError(
-      "input",
-      "the provider's configuration has no cluster",
-      "Set `cluster` and the roles in the site again, and run up. A later up can end the cluster.",
-    );
-  }
 
   /** The changes of the cluster's members that are under way. */
   rollout(): MemberRollout {
@@ -115,76 +60,6 @@ export class HostPool {
 
   releases(): ClusterHelmReleases {
     return (this.addOns ??= new ClusterHelmReleases(this.cluster(), this.config.helm));
-  }
-
-  private members(): MemberConnector {
-    return {
-      guest: (name, { host, address }) => new K0sGuest(this.guest(host, { name, address })),
-      stream: async (limits, { host, address }, port) => {
-        const call = { urn: "", status: () => undefined, ...limits };
-        const members = Object.entries(this.config.cluster?.members ?? {});
-        const [name = ""] = members.find(([, one]) => one.address === address) ?? [];
-        return this.get(await hostOfMember(this, call, { name, host })).stream(call, address, port);
-      },
-      closed: (host) => this.closed(host),
-    };
-  }
-
-  /** A hypervisor of the configuration, by its current or its former name. */
-  get(oldOrNewName: string): HostClient {
-    const name = hostNameNow(this.config, oldOrNewName);
-    const known = this.hypervisors.get(name);
-    if (known !== undefined) return known;
-    const config = this.configOf(name);
-    const transport = new SshTransport(name, (wait) =>
-      connectSsh(name, config, this.config, wait, (error) => this.onSilence?.(name, error)),
-    );
-    const waitSeconds = config.waitTimeoutSeconds;
-    const onFacts = (facts: HostFacts): void => this.renewGuests(name, facts);
-    const host = new MachineClient<HostFacts>(transport, {
-      probe: HOST_PROBE,
-      waitSeconds,
-      onFacts,
-      unreachableSeconds: UNREACHABLE_SECONDS,
-    });
-    this.hypervisors.set(name, host);
-    return host;
-  }
-
-  configOf(name: string): HostConfig {
-    return requireHostConfig(this.config, name);
-  }
-
-  /**
-   * A guest as a host: logged in to as root, through the connection of its hypervisor. When the
-   * connection is opened, the key from the hypervisor's probe is pinned.
-   */
-  guest(hypervisor: string, guest: GuestAddress): MachineClient<GuestFacts> {
-    const via = hostNameNow(this.config, hypervisor);
-    const guests = getOrCreate(this.guests, via, () => new Map<string, KnownGuest>());
-    const key = `${guest.name}@${guest.address}`;
-    const known = guests.get(key);
-    if (known !== undefined) return known.host;
-    const isChanging = (): boolean => this.isChanging;
-    const login = new GuestLogin(this.get(hypervisor), guest, this.config, isChanging);
-    const parameters = { guest_address: guest.address };
-    const connect: SshConnector = async (wait) => {
-      const now = await hostOfMember(this, callFromWait(wait), { name: guest.name, host: via });
-      if (now === via) return login.open(wait);
-      return new GuestLogin(this.get(now), guest, this.config, isChanging).open(wait);
-    };
-    const transport = new SshTransport(guest.name, connect, parameters);
-    const { waitTimeoutSeconds: waitSeconds } = this.configOf(hypervisor);
-    const host = new MachineClient<GuestFacts>(transport, { probe: GUEST_PROBE, waitSeconds });
-    guests.set(key, { host, login });
-    return host;
-  }
-
-  /** Closes the connection to a guest whose key has changed. */
-  private renewGuests(hypervisor: string, facts: HostFacts): void {
-    for (const { host, login } of this.guests.get(hypervisor)?.values() ?? []) {
-      if (login.isStale(facts)) host.renew();
-    }
   }
 
   faults(oldOrNewName: string, script: "directories" | "obstacles"): HostPathChecker {
@@ -213,29 +88,9 @@ export class HostPool {
     return first === name ? undefined : first;
   }
 
-  /** The present names of the hosts of the site. */
-  names(): string[] {
-    return Object.entries(this.config.hosts).flatMap(([name, host]) => (host.retired ? [] : name));
-  }
-
-  nameOf(oldOrNewName: string): string {
-    return hostNameNow(this.config, oldOrNewName);
-  }
-
-  /** Why the provider may not contact the host. Undefined: it may. */
-  closed(name: string): ClosedHostReason | undefined {
-    const host = this.config.hosts[hostNameNow(this.config, name)];
-    if (host?.forget === true) return "forgotten";
-    return host?.maintenance === true ? "in maintenance" : undefined;
-  }
-
-  close(): void {
+  override close(): void {
     this.clusterLock.close();
     this.lockConnections?.close();
-    this.access?.close();
-    for (const guests of this.guests.values()) {
-      for (const { host } of guests.values()) host.close();
-    }
-    for (const host of this.hypervisors.values()) host.close();
+    super.close();
   }
 }

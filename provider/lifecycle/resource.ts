@@ -6,20 +6,18 @@ import type { z } from "zod";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { ResourcePlan } from "../../contract/notices";
 import type { PathChanges } from "../../base/diff";
-import type { Call } from "../../clients/host/operation";
 import type { HostPool } from "./pool";
-import type { EngineLog } from "../../base/log";
 import type { RevealedMap, WireMap } from "../../base/wire";
+import type { ReadContext } from "../../observation/connections";
 
 /** The context of a call to a resource. */
-export interface Context extends Call {
+export interface Context extends ReadContext {
   /**
    * Time limit of the resource's own work, in seconds: customTimeouts, or else `timeoutSeconds` of
    * the resource. It does not include waiting for locks, slots and limiters.
    */
   workSeconds: number;
   pool: HostPool;
-  log: EngineLog;
   /** Inputs that are secret, also those with a secret part. Absent: none. */
   secretInputs?: readonly string[];
   /** Only in a deletion: the program has other resources, so this is not a destroy. */

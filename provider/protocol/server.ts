@@ -30,7 +30,7 @@ import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
 import type { WireMap } from "../../base/wire";
 import { DATA_SURVEY_ENV } from "../../contract/notices";
-import { sendDataSurvey } from "../survey/data";
+import { sendDataSurvey } from "../../observation/data";
 import { adviseThroughEngine } from "../../base/adviceFile";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;

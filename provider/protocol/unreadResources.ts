@@ -12,9 +12,9 @@ import { ResourceReadFailed, ProviderError } from "../../base/errors";
 import type { WireMap } from "../../base/wire";
 import { machineNameInError } from "../../clients/host/failures";
 import { clusterUrnInSite, hypervisorUrnInSite } from "../../contract/components";
+import { isApiStopped } from "../../observation/stoppedCluster";
 import type { HostPool } from "../lifecycle/pool";
 import type { ResourceHandler, Context, ReadResult } from "../lifecycle/resource";
-import { isApiStopped } from "../lifecycle/stoppedApi";
 import type { RegisteredResources } from "./registeredResources";
 
 const KEPT = "The recorded state is kept, and a preview shows it.";

@@ -22,7 +22,7 @@ function install(directory: string, dependencies: string): void {
     mkdirSync(dirname(join(directory, part)), { recursive: true });
     copyFileSync(join(checkout, part), join(directory, part));
   }
-  for (const part of ["provider", "clients", "base", "contract"]) {
+  for (const part of ["provider", "observation", "clients", "base", "contract"]) {
     cpSync(join(checkout, "bin", part), join(directory, "bin", part), { recursive: true });
   }
   mkdirSync(dependencies, { recursive: true });

@@ -18,7 +18,7 @@ jest.mock("../../operations/stack/cluster", () => ({
   withStackCluster: (terminal: Terminal, _: unknown, work: (cluster: object) => unknown) =>
     work({ context: mockCluster.context(terminal) }),
 }));
-jest.mock("../../provider/survey/apps", () => ({
+jest.mock("../../observation/apps", () => ({
   isVolumeDataGone: (_: unknown, { metadata }: PersistentVolume) =>
     mockCluster.goneVolumes.has(metadata.name),
 }));

@@ -6,13 +6,13 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { WireMap } from "../../base/wire";
 import { HostPool } from "../../provider/lifecycle/pool";
-import { openWorkerDisks } from "../../provider/resources/member/workerDisks";
+import { openWorkerDisks } from "../../observation/workerDisks";
 import { readRetention } from "../../operations/stack/releasedVolumes";
 import { soakTest } from "../selection";
 import { Seeds, bound } from "./seeds";
 import { Storage, soon } from "./storage";
 
-jest.mock("../../provider/resources/member/workerDisks");
+jest.mock("../../observation/workerDisks");
 
 const CHART = join(__dirname, "../../lab/gitops/charts/gitea");
 const CLAIM = { namespace: "gitea", name: "gitea-shared-storage" };

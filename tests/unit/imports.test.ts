@@ -12,6 +12,7 @@ const FOLDERS = [
   "contract",
   "evaluation",
   "gitops",
+  "observation",
   "operations",
   "provider",
   "site",

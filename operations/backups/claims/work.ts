@@ -2,7 +2,7 @@
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { isVolumeDataGone } from "../../../provider/survey/apps";
+import { isVolumeDataGone } from "../../../observation/apps";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import type { ClaimWork } from "./pods";
 

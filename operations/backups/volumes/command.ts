@@ -3,7 +3,7 @@ import { parseUrn } from "../../../base/urn";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
-import { isVolumeDataGone } from "../../../provider/survey/apps";
+import { isVolumeDataGone } from "../../../observation/apps";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT } from "../../terminal/errors";

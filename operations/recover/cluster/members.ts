@@ -1,9 +1,9 @@
 /** The steps of a recovery for members. Each can be repeated. */
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import { isController, isWorker } from "../../../contract/names";
+import { guestOf } from "../../../observation/guests";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { probeAndLeaveCluster } from "../../../provider/resources/k0sNode/leave";
-import { guestOf } from "../../../provider/resources/member/view";
 import { retryWhileLate } from "../../../provider/resources/shared/slots";
 import { podApiPath } from "../../backups/claims/pods";
 import type { SurveyedMember } from "./survey";

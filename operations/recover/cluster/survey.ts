@@ -6,12 +6,12 @@ import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import { isController } from "../../../contract/names";
 import type { ClusterMember } from "../../../contract/resources/config";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { guestOf } from "../../../observation/guests";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { readKeptK0sData } from "../../../provider/resources/k0sCluster/keptData";
 import { isRestoreBegun } from "../../../provider/resources/k0sCluster/restore";
-import { guestOf } from "../../../provider/resources/member/view";
 import { probeLanAddresses } from "../../../provider/resources/shared/lan";
-import { hostHasStackRecords } from "../../../provider/resources/shared/lostRecords";
+import { hostHasStackRecords } from "../../../observation/stackRecords";
 
 export interface SurveyedHost {
   name: string;

@@ -11,8 +11,8 @@ import {
   RESTORING_CLAIM,
 } from "../../../contract/claimBackups";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { openWorkerDisks } from "../../../provider/resources/member/workerDisks";
-import { isVolumeDataGone } from "../../../provider/survey/apps";
+import { openWorkerDisks } from "../../../observation/workerDisks";
+import { isVolumeDataGone } from "../../../observation/apps";
 import { isInterimClaim } from "../../backups/claims/restore";
 import { isVolumeReattaching } from "../../stack/releasedVolumes";
 

@@ -1,7 +1,7 @@
 /** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
 import type { DailyCheck } from "../../../clients/k8up/dailyCheck";
 import { isController, isWorker } from "../../../contract/names";
-import type { ClusterBackupsSeen } from "../../../provider/survey/data";
+import type { ClusterBackupsSeen } from "../../../observation/data";
 import type { Layout, LayoutMember } from "./layout";
 
 type Outcome = "kept" | "lost";

@@ -2,8 +2,8 @@
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
+import { GITEA_CLAIM } from "../../../contract/names";
 import { list, plural, shortList } from "../../../contract/plural";
-import { GITEA_CLAIM } from "../../../provider/resources/member/giteaVolume";
 import { knownRows } from "../../stack/stack";
 import {
   claimRowNames,

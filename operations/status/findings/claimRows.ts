@@ -2,8 +2,8 @@
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import type { ClaimBackup } from "../../../clients/k8up/health";
 import { ownCommand } from "../../../contract/commands";
-import { GITEA_CLAIM } from "../../../provider/resources/member/giteaVolume";
-import type { AppsStatus } from "../../../provider/survey/apps";
+import { GITEA_CLAIM } from "../../../contract/names";
+import type { AppsStatus } from "../../../observation/apps";
 
 export type ClaimRow = Partial<ClaimStatus> & ClaimBackup & { claim: string };
 

@@ -1,7 +1,7 @@
 /** Finds the file systems of hosts that fill up below their sparse images. Pure. */
 import { ownCommand } from "../../../contract/commands";
 import { formatRoundedSize } from "../../../contract/sizes";
-import type { ImageFileSystem } from "../../../provider/survey/data";
+import type { ImageFileSystem } from "../../../observation/data";
 import { asFault } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";

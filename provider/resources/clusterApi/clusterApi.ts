@@ -22,8 +22,8 @@ import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { printable } from "../../../base/printable";
+import { apiStoppedError, isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
-import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { usesHttpsProxy } from "./proxy";
 
 /** The plugin takes such an API for reachable. Its reads then fail, and end the run. */

@@ -6,8 +6,8 @@ import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { fluxKubeApi, reportFlux, warnOfTroubles } from "./report";
 import { withFluxApiErrors } from "./sync";
 

@@ -33,7 +33,7 @@ import {
 import type { HostClaimTerms } from "./hostRecords";
 import { hostReserveMiB } from "./demand";
 import type { MemoryReserveKeys } from "./demand";
-import { hostHasStackRecords, lostRecordsError } from "../shared/lostRecords";
+import { hostHasStackRecords, lostRecordsError } from "../../../observation/stackRecords";
 import { renameHint } from "../shared/renamed";
 import { findClaimConflicts, claimHolderText, ipRangeClashes } from "./reservations";
 import type { ClusterAddresses, StackReservations } from "./reservations";

@@ -12,9 +12,10 @@ import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { VMS_DIRECTORY } from "../../../contract/names";
+import { hasOwnVmRecord } from "../../../observation/stackRecords";
 import { unclaimedDiskMiB, findMemoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
-import { hasOwnVmRecord, leavingVms, otherClaims, ownSharedClaim } from "./hostRecords";
+import { leavingVms, otherClaims, ownSharedClaim } from "./hostRecords";
 import { withCurrentImagePaths, withoutStoppedVmMemory } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 

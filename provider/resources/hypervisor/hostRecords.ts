@@ -16,6 +16,7 @@ import { nameField } from "../../../contract/resources/fields";
 import { vmReservationSchema } from "../../../contract/resources/vm";
 import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
+import { isOfStack, hasOwnVmRecord } from "../../../observation/stackRecords";
 
 export const EXCLUSIVE_CLAIM_NAME = "host";
 const SHARED = "shared-";
@@ -118,22 +119,6 @@ export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWant
 export function copyLeaseText(facts: HostFacts, urn: string): string | undefined {
   const copy = ownSharedClaim(facts, urn)?.copy;
   return copy && printable(Buffer.from(copy.lease, "base64").toString());
-}
-
-function isOfStack(text: string | undefined, urn: string): boolean {
-  const record = parseRecord(text);
-  return record !== undefined && urnStackPrefix(record.urn) === urnStackPrefix(urn);
-}
-
-export function hasOwnVmRecord(facts: HostFacts, urn: string, vm: string): boolean {
-  return isOfStack(facts.records.get(`vms/${vm}`), urn);
-}
-
-export function ownVms(facts: HostFacts, urn: string): string[] {
-  return [...facts.records.keys()].flatMap((key) => {
-    const vm = /^vms\/(.+)$/.exec(key)?.[1];
-    return vm !== undefined && hasOwnVmRecord(facts, urn, vm) ? [vm] : [];
-  });
 }
 
 /** Whether the stack's own shared claim states these wants. */

@@ -13,8 +13,10 @@ import type { Owner } from "../../../base/ownership";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import { hypervisorNameField } from "../../../contract/resources/placement";
-import { parseImportedInputs, notAnId, requireMachineId } from "../shared/fields";
-import { otherClaims, ownVms } from "./hostRecords";
+import { requireMachineId } from "../../../observation/machineId";
+import { accessRecoveryRecord, hasRecoveryRecord } from "../../../observation/recoveryRecord";
+import { parseImportedInputs, notAnId } from "../shared/fields";
+import { otherClaims } from "./hostRecords";
 import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./copies";
 import { describeDestroy, describeErasure, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
@@ -39,8 +41,8 @@ import { hostNetworksToCheck, restoreHostNetworks } from "./restoreNetworks";
 import { describeStack } from "./reservations";
 import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
 import { refusePciDevices } from "../shared/pciDevices";
-import { accessRecoveryRecord, hasRecoveryRecord } from "./recoveryRecord";
-import { refuseOldTwins } from "./returned";
+import { refuseOldTwins } from "../../../observation/returnedHosts";
+import { ownVms } from "../../../observation/stackRecords";
 
 /** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
 interface CheckInputs extends Inputs {

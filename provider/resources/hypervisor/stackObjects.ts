@@ -14,11 +14,12 @@ import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
 import { retry } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { ownVms } from "../../../observation/stackRecords";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { recordUrnPrefix } from "../vm/rename";
 import { runVmStopScript } from "../vm/start";
-import { copyLeaseText, ownSharedClaim, sharedClaimName, ownVms } from "./hostRecords";
+import { copyLeaseText, ownSharedClaim, sharedClaimName } from "./hostRecords";
 import { describeStack } from "./reservations";
 
 const ERASE_SECONDS = 3600;

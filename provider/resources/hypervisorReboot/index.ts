@@ -14,12 +14,10 @@ import { asSentence, blockerAndRemedy } from "../../rollout/planText";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages } from "../member/outages";
-import { requireMachineId } from "../shared/fields";
 import { refuseHostObstacles } from "../shared/obstacles";
 import { isFormerName } from "../shared/renamed";
 import { endTrialBoot, rebootToTrial } from "../nixosSystem/boot";
@@ -28,6 +26,8 @@ import { needsReboot } from "../nixosSystem/explain";
 import { refuseUnsafeReboot } from "../nixosSystem/refusals";
 import { inHostSlot, rereadHostFacts, makeBootDefault } from "../nixosSystem/switch";
 import type { Inputs, State } from "../../../contract/resources/hypervisorReboot";
+import { requireMachineId } from "../../../observation/machineId";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import { hasBootedOnTrial } from "../nixosSystem/state";
 
 function stateOf({ machineId, system }: HostFacts, wanted: Inputs): State {

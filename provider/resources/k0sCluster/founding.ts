@@ -7,12 +7,13 @@ import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
-import { apiReady, guestOf, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
+import { apiReady, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
 import { refuseNewClusterWithCa, refuseUnknownMembers, refuseUnreadControllers } from "./refusals";
 import { isResumableK0sStop } from "../member/data";
 import { describeFullDisks, fullDiskRemedy, hasFullDisk } from "../member/disks";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { guestOf } from "../../../observation/guests";
 
 const CLAIM_SECONDS = 60;
 /** How long to wait for k0s on a controller that its `K0sNode` changes later anyway. */

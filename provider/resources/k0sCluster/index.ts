@@ -15,9 +15,10 @@ import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import { DOCS } from "../../../contract/manual";
+import { guestOf } from "../../../observation/guests";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import { awaitedControllers, getsOurUnit, reportClusterPlan, pendingK0sUpgrades } from "./plan";
 import type { K0sUpgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, k0sClusterState, kubeconfigVerdict } from "./observed";
@@ -29,7 +30,6 @@ import {
   VM_NOT_RUNNING,
   NO_API_TEXT,
   apiReady,
-  guestOf,
   readClusterView,
   readK0sControllers,
   withData,

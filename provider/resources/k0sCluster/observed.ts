@@ -6,7 +6,6 @@ import { kubeconfigStatus, kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { isUnanswered } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { stopsApi } from "../../../contract/stoppedCluster";
 import { within } from "../../../base/wait";
 import { runningGuestSystem } from "../../../clients/host/facts/vmFacts";
@@ -31,6 +30,7 @@ import {
 } from "../member/view";
 import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
 import type { Inputs, State } from "../../../contract/resources/k0sCluster";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 
 /**
  * The status of a kubeconfig if no controller has an identity of the provider. The API cannot be

@@ -18,7 +18,6 @@ import { areControllersEmpty } from "./observed";
 import { isMemberImported, planClusterSteps } from "./plan";
 import {
   apiReady,
-  guestOf,
   etcdPeerAddresses,
   readK0sMember,
   membersOfLastUpdate,
@@ -34,6 +33,7 @@ import type { Inputs, State } from "../../../contract/resources/k0sCluster";
 import { list } from "../../../contract/plural";
 import { parseJson } from "../../../contract/json";
 import { DOCS } from "../../../contract/manual";
+import { guestOf } from "../../../observation/guests";
 
 const LAGGING: ReadonlySet<string> = new Set(["skew", "controllers-older"]);
 

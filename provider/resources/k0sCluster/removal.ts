@@ -9,10 +9,11 @@ import { PollAgain, poll } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { isMemberImported } from "./plan";
-import { guestOf, contactableHosts, readK0sMember } from "../member/view";
+import { readK0sMember } from "../member/view";
 import type { MemberInputs } from "../member/view";
 import { STOPPED_BY_DESTROY } from "../member/data";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { guestOf, contactableHosts } from "../../../observation/guests";
 
 const RELEASE_SECONDS = 60;
 /** More than the time after which systemd kills a VMM. */

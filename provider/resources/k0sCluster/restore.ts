@@ -12,11 +12,12 @@ import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";
 import { FORGOTTEN_HOST_REMEDY, LOST_CLUSTER_REMEDY } from "../../../base/remedies";
+import { contactGuest, guestOf } from "../../../observation/guests";
+import type { GuestContactResult, GuestLocation } from "../../../observation/guests";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { RESTORE_REASON } from "../member/data";
-import { contactGuest, guestOf } from "../member/view";
-import type { GuestContactResult, ControllerState, GuestLocation } from "../member/view";
+import type { ControllerState } from "../member/view";
 
 /** The cluster and the controller that a backup comes from. */
 export interface BackupOrigin {

@@ -3,8 +3,8 @@ import { isDeepStrictEqual } from "node:util";
 import { listLoadBalancers } from "../../../clients/kube/services";
 import { capList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { apiStoppedError, isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
-import { apiStoppedError, isApiStopped } from "../../lifecycle/stoppedApi";
 import { ifClusterAnswers } from "../member/drainCheck";
 
 const MOST = 20;

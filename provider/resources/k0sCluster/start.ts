@@ -5,11 +5,11 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
 import { isMemberHealthy, isK0sMember } from "../../../clients/k0s/observed";
 import { awaitClusterState } from "../../../clients/k0s/waiting";
+import { contactGuest, guestOf } from "../../../observation/guests";
 import type { Context } from "../../lifecycle/resource";
 import { awaitMembersReady } from "../../rollout/disruption";
 import type { DisruptedMember, MemberDisruption } from "../../rollout/disruption";
 import { isK0sIdle } from "../member/data";
-import { contactGuest, guestOf } from "../member/view";
 import { startedWithApi } from "./plan";
 import { contactableMembers } from "./stop";
 

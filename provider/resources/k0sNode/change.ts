@@ -21,11 +21,11 @@ import {
 } from "../../../base/errors";
 import { ANSWER_SECONDS, isGuestPortOpen } from "../../../clients/host/guest";
 import { Wait, within } from "../../../base/wait";
+import { contactGuest, guestOf } from "../../../observation/guests";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import { importedVmInputs } from "../vm/memberVm";
-import { contactGuest, guestOf } from "../member/view";
 import { joinCluster } from "./join";
 import type { ClusterJoinTask } from "./join";
 import { runningK0sVersion } from "./preview";

@@ -15,8 +15,8 @@ import type { FaultAndRemedy } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { isWorker } from "../../../contract/names";
 import { list } from "../../../contract/plural";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
-import { isApiStopped } from "../../lifecycle/stoppedApi";
 import { ifClusterAnswers } from "../member/drainCheck";
 import {
   HOST_NAME_LABEL,

@@ -20,8 +20,8 @@ import type { Inputs } from "./state";
 import type { MemberRollout } from "../../rollout/rollout";
 import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { contactGuest, guestOf } from "../../../observation/guests";
 import type { Context } from "../../lifecycle/resource";
-import { contactGuest, guestOf } from "../member/view";
 import { refuseImportedLeave } from "./refusals";
 
 /** The message of k0s for a dead member that k0s can never remove by itself. */

@@ -10,10 +10,10 @@ import { labelsAndTaintsPatch, replacedLabels } from "./labelsAndTaints";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { kubeletRegistration } from "../../../clients/k0s/registration";
 import type { Context } from "../../lifecycle/resource";
-import { contactGuest, guestOf } from "../member/view";
 import { listedOf } from "./state";
 import type { Inputs, State } from "./state";
 import { retry } from "../../../base/wait";
+import { contactGuest, guestOf } from "../../../observation/guests";
 import { losesNode } from "./vm";
 
 const CONFLICTS = 5;

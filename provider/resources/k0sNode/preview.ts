@@ -2,8 +2,9 @@
 import { isController } from "../../../contract/names";
 import { isK0sMember } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
+import { contactGuest } from "../../../observation/guests";
+import { areAllStopped, isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
-import { areAllStopped, isApiStopped } from "../../lifecycle/stoppedApi";
 import { explainVmChange, planVmChange } from "../vm/decision";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { memberVmInputs } from "../vm/memberVm";
@@ -13,7 +14,6 @@ import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
 import { explainVmMove } from "../move/explain";
 import { isOnOtherHost, refuseUnstatedMove } from "../move/place";
 import { osdMoveError } from "../move/refusals";
-import { contactGuest } from "../member/view";
 import {
   refuseK0sDowngrade,
   refuseUpgradeOnNextBoot,

@@ -9,16 +9,15 @@ import type { HelmState } from "../../../clients/helm/release";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
+import { GITEA_CLAIM } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
-import { openWorkerDisks } from "./workerDisks";
+import { openWorkerDisks } from "../../../observation/workerDisks";
 
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 
 const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
 const namedClaim = z.object({ persistence: z.object({ claimName: z.string() }) });
 const namedVolume = z.object({ spec: z.object({ volumeName: z.string().min(1) }) });
-
-export const GITEA_CLAIM = "gitea-shared-storage";
 
 export const nodePinnedInValues = (values: unknown): string | undefined =>
   pinned.safeParse(values).data?.nodeSelector["kubernetes.io/hostname"];

@@ -2,15 +2,16 @@
  * Makes a backup before controllers get another minor version of k0s, because k0s cannot be
  * downgraded.
  */
-import { listOn } from "../../backup/hosts";
 import { backUpCluster } from "../../backup/backups";
 import { minorOf } from "../../../clients/k0s/members";
 import { ProviderError } from "../../../base/errors";
 import type { Context } from "../../lifecycle/resource";
-import { apiReady, contactableHosts, withData } from "./view";
+import { apiReady, withData } from "./view";
 import type { ClusterView } from "./view";
 import { DAY_MS } from "../../../base/wait";
 import { list } from "../../../contract/plural";
+import { listOn } from "../../../observation/backups";
+import { contactableHosts } from "../../../observation/guests";
 
 /**
  * Makes a backup before an upgrade, if the site has `backup`. A run that continues an upgrade makes

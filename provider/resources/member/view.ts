@@ -1,40 +1,21 @@
 /** Reads the state of the cluster from the guests of the controllers, in parallel. */
 import { isController, isWorker } from "../../../contract/names";
-import { K0sGuest } from "../../../clients/k0s/k0sGuest";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
 import type { ObservedMember } from "../../../clients/k0s/members";
 import { listedMembers } from "../../../clients/k0s/observed";
 import { ProviderError, hasReason, errorText } from "../../../base/errors";
 import { goneHostRemedy } from "../../../base/remedies";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import { hostOfMember } from "../../../clients/host/vmPlace";
 import { parseRecord } from "../../../base/record";
-import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { stackOwnership } from "../../../base/ownership";
 import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import { vmHostName } from "../../../base/clusterConfig";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { pendingMemberMoves, contactGuest, absentGuest } from "../../../observation/guests";
+import type { GuestContactResult } from "../../../observation/guests";
 import { describeIdleK0s, describeOutdatedEtcd, isK0sIdle } from "./data";
 import { describeFullDisks } from "./disks";
-
-/** A preview waits this long for a guest. Its probe takes up to 20 s if k0s hangs. */
-const PREVIEW_SECONDS = 25;
-
-export interface GuestContactResult {
-  /** Undefined if the guest could not be read. */
-  k0s: K0sFacts | undefined;
-  /** The guest's running system. Empty or undefined if it is unknown. */
-  system?: string;
-  /** Hash of the VMM's configuration at the start of the VM. Undefined if it is unknown. */
-  bootedHardware?: string | undefined;
-  /** Why the guest could not be read. */
-  absence: "no VM" | "stopped" | "no k0s" | "not contacted" | "silent" | undefined;
-  /** The error if `absence` is `silent`. */
-  error: unknown;
-  /** The site says that its host is gone for good. */
-  isForgotten?: boolean;
-}
 
 export interface ControllerState extends MemberInputs, GuestContactResult {
   name: string;
@@ -98,10 +79,6 @@ function isReadable({ absence }: ControllerState): boolean {
   return absence !== "silent" && absence !== "not contacted";
 }
 
-export function contactableHosts({ pool }: Context): string[] {
-  return pool.names().filter((host) => pool.closed(host) === undefined);
-}
-
 /**
  * Reads the cluster for a plan. If the cluster exists, this adds the members that the API lists.
  * Otherwise, it adds the founder. `before`: the inputs of the last update.
@@ -130,28 +107,6 @@ export async function readClusterView(
   }
 }
 
-/** See `ClusterView.movesFrom`. The resources of a host that cannot be read report that. */
-export async function pendingMemberMoves(context: Context): Promise<Map<string, string>> {
-  const { pool } = context;
-  const moves = new Map<string, string>();
-  for (const [name, { host }] of Object.entries(pool.config.cluster?.members ?? {})) {
-    if (pool.closed(host) !== undefined) continue;
-    const now = await hostOfMember(pool, context, { name, host }).catch(() => host);
-    if (now !== host) moves.set(name, now);
-  }
-  return moves;
-}
-
-export interface GuestLocation {
-  name: string;
-  host: string;
-  address: string;
-}
-
-export function guestOf(context: Context, { name, host, address }: GuestLocation): K0sGuest {
-  return new K0sGuest(context.pool.guest(host, { name, address }));
-}
-
 /**
  * Reads a controller. Throws only if the run was cancelled, or for a record of a newer release. If
  * the hypervisor does not answer, the result is `silent`.
@@ -166,45 +121,8 @@ export async function readK0sMember(
     return { ...member, name, ...(await contactGuest(context, { name, host, address })) };
   } catch (error) {
     if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
-    return { ...member, name, ...absent("silent", error) };
+    return { ...member, name, ...absentGuest("silent", error) };
   }
-}
-
-/**
- * Reads a guest through its hypervisor. Throws if the hypervisor does not answer. `isAnew`: probe
- * both machines again.
- */
-export async function contactGuest(
-  context: Context,
-  { name, host, address }: GuestLocation,
-  isAnew = false,
-): Promise<GuestContactResult> {
-  const closed = context.pool.closed(host);
-  if (closed !== undefined) {
-    return { ...absent("not contacted"), isForgotten: closed === "forgotten" };
-  }
-  const hypervisor = context.pool.get(await hostOfMember(context.pool, context, { name, host }));
-  const { vms } = await (isAnew ? hypervisor.readAgain(context) : hypervisor.read(context));
-  const vm = vms.get(name);
-  if (vm === undefined) return absent("no VM");
-  if (isVmDown(vm)) return absent("stopped");
-  const guest = context.pool.guest(host, { name, address });
-  const call = within(context, context.pool.isChanging ? ANSWER_SECONDS : PREVIEW_SECONDS);
-  try {
-    const { k0s, system } = await context.pool.silences.run(`guest ${name}@${address}`, () =>
-      isAnew ? guest.readAgain(call) : guest.read(call),
-    );
-    if (k0s === undefined) return absent("no k0s");
-    const { bootedHardware } = vm;
-    return { k0s, system, bootedHardware, absence: undefined, error: undefined };
-  } catch (error) {
-    if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
-    return absent("silent", error);
-  }
-}
-
-function absent(absence: GuestContactResult["absence"], error?: unknown): GuestContactResult {
-  return { k0s: undefined, absence, error };
 }
 
 async function founderOf(

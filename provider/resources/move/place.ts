@@ -6,8 +6,8 @@ import { locateVm, moveRecordPath } from "../../../clients/host/vmPlace";
 import type { VmMoveRecord, VmPlace } from "../../../clients/host/vmPlace";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
+import { requireMachineId } from "../../../observation/machineId";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachineId } from "../shared/fields";
 import { hasSameMachineId } from "../shared/renamed";
 import { refuseEmptyStart } from "./refusals";
 

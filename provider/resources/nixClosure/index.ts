@@ -5,6 +5,7 @@ import { ProviderError, isUnanswered } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { makeOwnershipRecord, checkOwnership, refuseOtherOwners } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
+import { requireMachineId } from "../../../observation/machineId";
 import { packageDiffText, diffPackageVersions } from "../shared/packages";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { deliverClosures } from "../shared/closures";
@@ -12,7 +13,6 @@ import { copyClosuresInBatch } from "../shared/deliveryGroups";
 import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName, recordKeyOnHost } from "../shared/renamed";
 import { withLimit } from "../shared/slots";
-import { requireMachineId } from "../shared/fields";
 
 /** Time limit for the steps on the host besides the build. */
 const MARGIN_SECONDS = 600;

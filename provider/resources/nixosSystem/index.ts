@@ -7,8 +7,8 @@ import { STACK_RENAME_HINT, ownerNameInStack, refuseOtherOwners } from "../../..
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import type { WireMap } from "../../../base/wire";
+import { requireMachineId } from "../../../observation/machineId";
 import { deliverClosures, buildClosuresLocally } from "../shared/closures";
-import { requireMachineId } from "../shared/fields";
 import { refuseHostObstacles } from "../shared/obstacles";
 import { isFormerName, renameHint } from "../shared/renamed";
 import { refuseOtherStacksHost } from "../hypervisor/claim";

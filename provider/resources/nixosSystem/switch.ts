@@ -10,8 +10,8 @@ import type { HostClient } from "../../../clients/host/host";
 import { PollAgain, Wait, poll, retry, within } from "../../../base/wait";
 import { makeOwnershipRecord } from "../../../base/ownership";
 import { DOCS } from "../../../contract/manual";
+import { requireMachineId } from "../../../observation/machineId";
 import type { Context } from "../../lifecycle/resource";
-import { requireMachineId } from "../shared/fields";
 import { MAX_SLOT_WAIT_SECONDS, retryWhileLate } from "../shared/slots";
 import type { Inputs } from "./state";
 

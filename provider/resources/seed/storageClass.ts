@@ -7,8 +7,8 @@ import { helmMerge, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
+import { GITEA_CLAIM } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
-import { GITEA_CLAIM } from "../member/giteaVolume";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";
 

@@ -1,9 +1,7 @@
-/** Identifies what is on a host: the ids of imports, and the machine itself. */
+/** Parses the ids and the inputs of imports. */
 import type { z } from "zod";
 import { nameField } from "../../../contract/resources/fields";
 import { ProviderError } from "../../../base/errors";
-import { REINSTALL_REMEDY } from "../../../base/remedies";
-import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 
 export function splitImportId(id: string, shape: string): { host: string; rest: string } {
   const [hostName = "", ...rest] = id.split("/");
@@ -23,22 +21,4 @@ export function parseImportedInputs<T>(schema: z.ZodType<T>, found: object, id: 
   if (parsed.success) return parsed.data;
   const faults = parsed.error.issues.map(({ path, message }) => `${path.join(".")} ${message}`);
   throw new ProviderError("foreign", `${id} cannot be imported as it is: ${faults.join("; ")}`);
-}
-
-/** Throws if the host has another machine-id. Its host key can be right all the same. */
-export function requireMachineId(facts: HostFacts, hostName: string, expected: string): void {
-  if (facts.machineId !== expected) throw otherMachineError(facts, hostName, expected);
-}
-
-export function otherMachineError(
-  facts: HostFacts,
-  hostName: string,
-  expected: string,
-): ProviderError {
-  return new ProviderError(
-    "wrong-machine",
-    `${hostName}: the machine-id is ${facts.machineId}, not ${expected}: this is another machine`,
-    "If it lost /etc/machine-id at a reboot, restore that file and make it persistent.\n  " +
-      REINSTALL_REMEDY,
-  );
 }

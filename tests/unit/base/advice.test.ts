@@ -124,7 +124,8 @@ test("a script chooses a command for its machine, and cannot compose one", () =>
 });
 
 describe("the source of the product", () => {
-  const FOLDERS = "base cli clients components contract evaluation gitops nixos provider site";
+  const FOLDERS =
+    "base cli clients components contract evaluation gitops nixos observation provider site";
 
   /** The matching lines that are no comments, as `FILE:TEXT`. */
   function linesWith(pattern: string, paths = FOLDERS): string[] {

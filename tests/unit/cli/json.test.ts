@@ -3,14 +3,14 @@ import { writeFileSync } from "node:fs";
 import { verifyBackup } from "../../../operations/backups/cluster/archive";
 import { CliError } from "../../../operations/terminal/errors";
 import { makeProgram } from "../../../cli/program";
+import { listBackups } from "../../../observation/backups";
 import { makeStdioTerminal } from "../../../operations/terminal/terminal";
-import { listBackups } from "../../../provider/backup/backups";
 import { runDailyCheck } from "../../../operations/backups/claims/check";
 import { listBackupsOfClaim } from "../../../operations/backups/claims/plan";
 import { END, refresh, step } from "../operations/plan/eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
 
-jest.mock("../../../provider/backup/backups");
+jest.mock("../../../observation/backups");
 jest.mock("../../../operations/backups/cluster/archive");
 jest.mock("../../../operations/backups/claims/check");
 jest.mock("../../../operations/backups/claims/plan");

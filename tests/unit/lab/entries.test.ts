@@ -49,7 +49,7 @@ describe("tools/compile", () => {
   beforeEach(() => {
     const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
     const product = "contract base site clients evaluation gitops components operations cli";
-    const folders = `${product} support tools lab bench`.split(" ");
+    const folders = `${product} observation support tools lab bench`.split(" ");
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
     write("evaluation/recorder/default.nix");

@@ -1,7 +1,7 @@
 /** `restart` on the machines in memory: its order, its gates, and what it leaves alone. */
 import { errorText } from "../../../base/errors";
 import { KubeClient } from "../../../clients/kube/client";
-import { planRestart, restartVms } from "../../../operations/machines/restartVms";
+import { planRestart, restartVms } from "../../../provider/commands/restart";
 import { printForeignCordons } from "../../../operations/stack/cluster";
 import { Api } from "../../k0s/api";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";

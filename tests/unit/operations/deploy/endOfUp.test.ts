@@ -7,7 +7,7 @@ import { repeatAfterErrors } from "../../../../operations/deploy/appAddresses";
 import * as repository from "../../../../operations/deploy/repository";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
-import { sendDataSurvey } from "../../../../provider/survey/data";
+import { sendDataSurvey } from "../../../../observation/data";
 import { StackHosts } from "../../../../operations/stack/stackHosts";
 import { contextOf } from "../../provider/context";
 import { END, logOf, step, urnOf } from "../plan/eventLog";

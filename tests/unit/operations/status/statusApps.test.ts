@@ -3,7 +3,7 @@ import { withObservedBackups } from "../../../../operations/stack/hostLoss/losse
 import type { HostLoss } from "../../../../operations/stack/hostLoss/losses";
 import type { ObservedStack, VmStatus } from "../../../../operations/status/findings/observedStack";
 import type { ClaimStatus } from "../../../../clients/apps/claims";
-import type { AppsStatus } from "../../../../provider/survey/apps";
+import type { AppsStatus } from "../../../../observation/apps";
 import { statusOf } from "./statusOf";
 
 const LOCAL: ClaimStatus = {

@@ -1,7 +1,7 @@
 /** A backup on request also copies earlier ones, which the controllers have made by a schedule. */
 import { backUpCluster } from "../../../../provider/backup/backups";
-import type { BackupHost, BackupHosts } from "../../../../provider/backup/hosts";
 import { clusterConfigSchema } from "../../../../contract/resources/config";
+import type { BackupHost, BackupHosts } from "../../../../observation/backups";
 import { contextOf } from "../context";
 import { EMPTY, GuestStandIn } from "../clusterStandIns";
 

@@ -1,10 +1,10 @@
 /** A backup on request: only a new one counts. */
-import { backUpCluster, listBackups } from "../../../../provider/backup/backups";
-import { listOn } from "../../../../provider/backup/hosts";
-import type { BackupHosts } from "../../../../provider/backup/hosts";
+import { backUpCluster } from "../../../../provider/backup/backups";
 import { clusterConfigSchema } from "../../../../contract/resources/config";
 import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
 import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
+import { listOn, listBackups } from "../../../../observation/backups";
+import type { BackupHosts } from "../../../../observation/backups";
 import { guestFacts } from "../../../grpc/vmFacts";
 import { contextOf } from "../context";
 import { EMPTY, GuestStandIn } from "../clusterStandIns";

@@ -1,8 +1,10 @@
 /** `pulumi-microvm backup fetch`: which backup it takes, and where it writes it. */
 import { readdirSync, statSync, writeFileSync } from "node:fs";
-import { fetchBackup, listBackups } from "../../../../../provider/backup/backups";
+import { listBackups } from "../../../../../observation/backups";
+import { fetchBackup } from "../../../../../provider/backup/backups";
 import { place, run, useStandIns } from "../../../cli/standIns";
 
+jest.mock("../../../../../observation/backups");
 jest.mock("../../../../../provider/backup/backups");
 useStandIns();
 

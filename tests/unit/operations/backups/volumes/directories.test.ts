@@ -1,12 +1,12 @@
 /** Which directory `purge` and `reattach` take. tests/scripts/volumeDirectories has the guest. */
+import { contactGuest } from "../../../../../observation/guests";
 import { purgeDirectory } from "../../../../../operations/erase/purge";
 import { findAdoption } from "../../../../../operations/backups/volumes/adoption";
-import { readRecoveryRecord } from "../../../../../provider/survey/recoveryRecord";
-import { contactGuest } from "../../../../../provider/resources/member/view";
+import { readRecoveryRecord } from "../../../../../observation/recoveryRecord";
 import { MEMBERS, VOLUMES, clusterWith, volume } from "../../../clients/apps/objects";
 
-jest.mock("../../../../../provider/survey/recoveryRecord");
-jest.mock("../../../../../provider/resources/member/view");
+jest.mock("../../../../../observation/recoveryRecord");
+jest.mock("../../../../../observation/guests");
 
 const UID = "00000001-0000-0000-0000-000000000000";
 const NAME = `pvc-${UID}`;

@@ -1,15 +1,15 @@
 /** Finds and erases the directories of local volumes that the cluster does not know. */
-import { ProviderError, UnconfirmedLoss, errorText, hasReason } from "../../base/errors";
-import { eraseGuestDirectory, listUnknownDirectories } from "../../clients/apps/directories";
-import type { SearchEffort, VolumeDirectory } from "../../clients/apps/directories";
-import { listPersistentVolumes, listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
-import type { PersistentVolume } from "../../clients/kube/volumes";
-import { ownCommand } from "../../contract/commands";
-import { isWorker } from "../../contract/names";
-import { list } from "../../contract/plural";
-import type { Context } from "../lifecycle/resource";
+import { ProviderError, UnconfirmedLoss, errorText, hasReason } from "../base/errors";
+import { eraseGuestDirectory, listUnknownDirectories } from "../clients/apps/directories";
+import type { SearchEffort, VolumeDirectory } from "../clients/apps/directories";
+import { listPersistentVolumes, listVolumeClaims, pvcTitle } from "../clients/kube/volumes";
+import type { PersistentVolume } from "../clients/kube/volumes";
+import { ownCommand } from "../contract/commands";
+import { isWorker } from "../contract/names";
+import { list } from "../contract/plural";
+import type { ReadContext } from "./connections";
+import { contactGuest } from "./guests";
 import { readRecoveryRecord } from "./recoveryRecord";
-import { contactGuest } from "../resources/member/view";
 
 export interface DiskSearch {
   directories: VolumeDirectory[];
@@ -22,7 +22,7 @@ export interface DiskSearch {
  * A controller may have been a worker, so it is searched too.
  */
 export async function searchMemberDisks(
-  context: Context,
+  context: ReadContext,
   known: readonly PersistentVolume[],
   effort: SearchEffort,
 ): Promise<DiskSearch> {
@@ -50,7 +50,7 @@ export async function searchMemberDisks(
 
 /** The directories that no volume of the running cluster refers to. */
 export async function findStrayDirectories(
-  context: Context,
+  context: ReadContext,
   effort: SearchEffort,
 ): Promise<DiskSearch> {
   const objects = context.pool.cluster().objects(context);
@@ -85,7 +85,7 @@ export function requireOneDirectory(search: DiskSearch, name: string): VolumeDir
 
 /** Throws unless one directory has this name, and no claim waits for it. */
 export async function findErasableDirectory(
-  context: Context,
+  context: ReadContext,
   name: string,
 ): Promise<VolumeDirectory> {
   const directory = requireOneDirectory(await findStrayDirectories(context, "whole"), name);
@@ -103,7 +103,7 @@ export async function findErasableDirectory(
 
 /** Erases the directory as it was listed. Refuses if a volume or a claim has taken it since. */
 export async function eraseStrayDirectory(
-  context: Context,
+  context: ReadContext,
   directory: VolumeDirectory,
 ): Promise<void> {
   const { vm, path, volume } = directory;

@@ -1,32 +1,32 @@
 /** Reads the apps of a cluster and their data, for `status`, `drift` and `up`. */
-import { collectFailedReads } from "../../base/partialReads";
-import type { FailedRead } from "../../base/partialReads";
-import { within } from "../../base/wait";
-import { isOnRbd, locateClaims } from "../../clients/apps/claims";
-import type { ClaimStatus } from "../../clients/apps/claims";
-import type { VolumeDirectory } from "../../clients/apps/directories";
-import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../../clients/apps/localData";
-import type { VolumeData, WorkerDisks } from "../../clients/apps/localData";
-import { findUnreadyWorkloads, listAllWorkloads } from "../../clients/apps/unready";
-import type { UnreadyWorkload } from "../../clients/apps/unready";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { observeDailyCheck } from "../../clients/k8up/dailyCheck";
-import type { DailyCheck } from "../../clients/k8up/dailyCheck";
-import { observeClaimBackups } from "../../clients/k8up/health";
-import type { ClaimBackups } from "../../clients/k8up/health";
-import { ONE_PAGE } from "../../clients/kube/objectClient";
-import type { ObjectApi } from "../../clients/kube/objectClient";
+import { collectFailedReads } from "../base/partialReads";
+import type { FailedRead } from "../base/partialReads";
+import { within } from "../base/wait";
+import { isOnRbd, locateClaims } from "../clients/apps/claims";
+import type { ClaimStatus } from "../clients/apps/claims";
+import type { VolumeDirectory } from "../clients/apps/directories";
+import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../clients/apps/localData";
+import type { VolumeData, WorkerDisks } from "../clients/apps/localData";
+import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
+import type { UnreadyWorkload } from "../clients/apps/unready";
+import { ANSWER_SECONDS } from "../clients/host/guest";
+import { observeDailyCheck } from "../clients/k8up/dailyCheck";
+import type { DailyCheck } from "../clients/k8up/dailyCheck";
+import { observeClaimBackups } from "../clients/k8up/health";
+import type { ClaimBackups } from "../clients/k8up/health";
+import { ONE_PAGE } from "../clients/kube/objectClient";
+import type { ObjectApi } from "../clients/kube/objectClient";
 import {
   mountedClaims,
   isVolumeReleased,
   listPersistentVolumes,
   pvcTitle,
-} from "../../clients/kube/volumes";
-import type { PersistentVolume } from "../../clients/kube/volumes";
-import type { Context } from "../lifecycle/resource";
-import { pendingMemberMoves } from "../resources/member/view";
-import { openWorkerDisks } from "../resources/member/workerDisks";
+} from "../clients/kube/volumes";
+import type { PersistentVolume } from "../clients/kube/volumes";
+import type { ReadContext } from "./connections";
+import { openWorkerDisks } from "./workerDisks";
 import { findStrayDirectories } from "./directories";
+import { pendingMemberMoves } from "./guests";
 
 export interface AppsStatus {
   unready: UnreadyWorkload[];
@@ -64,7 +64,7 @@ export type AppsDepth = "all" | "claims" | "suspects";
 
 /** The number of requests does not grow with the cluster. A failed one hides no other result. */
 export async function readAppsStatus(
-  context: Context,
+  context: ReadContext,
   depth: AppsDepth = "all",
 ): Promise<AppsStatus> {
   const { pool } = context;
@@ -116,7 +116,7 @@ export async function readAppsStatus(
 
 /** Adds the directories without a volume. That takes one script on each member. */
 export async function withStrayDirectories(
-  context: Context,
+  context: ReadContext,
   apps: AppsStatus,
 ): Promise<AppsStatus> {
   const failedReads = [...(apps.failedReads ?? [])];
@@ -137,7 +137,7 @@ export async function withStrayDirectories(
 
 /** Also takes `hasReleased` from the claims that have only such volumes. */
 async function findLostReleasedVolumes(
-  context: Context,
+  context: ReadContext,
   backups: ClaimBackups | undefined,
 ): Promise<string[]> {
   const cluster = context.pool.cluster();
@@ -181,7 +181,7 @@ function noteSilentWorkers(disks: WorkerDisks, failedReads: FailedRead[]): Worke
 
 /** Until a move is decided, the data of a member is not on the host that the site names. */
 async function openDisksWhereTheyAre(
-  context: Context,
+  context: ReadContext,
   nodes: WorkerDisks["nodes"],
 ): Promise<WorkerDisks> {
   const disks = openWorkerDisks(context, nodes);
@@ -194,7 +194,7 @@ async function openDisksWhereTheyAre(
 
 /** What `status` would say of the data of this volume. */
 export async function observeVolumeData(
-  context: Context,
+  context: ReadContext,
   volume: PersistentVolume,
 ): Promise<VolumeData> {
   const cluster = context.pool.cluster();
@@ -216,7 +216,7 @@ export async function observeVolumeData(
 
 /** False if its worker does not answer, or if another member has the data. */
 export async function isVolumeDataGone(
-  context: Context,
+  context: ReadContext,
   volume: PersistentVolume,
 ): Promise<boolean> {
   return (await observeVolumeData(context, volume)).data === "gone";

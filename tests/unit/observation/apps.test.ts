@@ -1,13 +1,13 @@
 /** The reads of apps, claims and backups: one that fails hides no other, and none is per app. */
-import { readAppsStatus } from "../../../../provider/survey/apps";
-import type { AppsDepth } from "../../../../provider/survey/apps";
-import { openWorkerDisks } from "../../../../provider/resources/member/workerDisks";
-import { statusOf } from "../../operations/status/statusOf";
-import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../../clients/apps/objects";
-import { clusterWith, onNodes, pod, volume, workload } from "../../clients/apps/objects";
-import { run, schedule } from "../../clients/k8up/objects";
+import { readAppsStatus } from "../../../observation/apps";
+import type { AppsDepth } from "../../../observation/apps";
+import { openWorkerDisks } from "../../../observation/workerDisks";
+import { statusOf } from "../operations/status/statusOf";
+import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../clients/apps/objects";
+import { clusterWith, onNodes, pod, volume, workload } from "../clients/apps/objects";
+import { run, schedule } from "../clients/k8up/objects";
 
-jest.mock("../../../../provider/resources/member/workerDisks");
+jest.mock("../../../observation/workerDisks");
 
 const K8UP = "/apis/k8up.io/v1";
 

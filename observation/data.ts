@@ -3,18 +3,18 @@
  * the backups and the claims. The last lines of `up` need that. An `up` without changes must not
  * log in again, so its preview takes the survey over the connections of the refresh.
  */
-import { collectFailedReads } from "../../base/partialReads";
-import type { FailedRead } from "../../base/partialReads";
-import { parseUrn } from "../../base/urn";
-import type { WireMap } from "../../base/wire";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { collectFailedReads } from "../base/partialReads";
+import type { FailedRead } from "../base/partialReads";
+import { parseUrn } from "../base/urn";
+import type { WireMap } from "../base/wire";
+import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { readAppsStatus } from "./apps";
 import type { AppsDepth, AppsStatus } from "./apps";
-import { listBackups } from "../backup/backups";
-import type { ClusterBackup } from "../backup/backups";
-import type { Context } from "../lifecycle/resource";
-import { isApiStopped } from "../lifecycle/stoppedApi";
-import { hasRecoveryRecord } from "../resources/hypervisor/recoveryRecord";
+import { listBackups } from "./backups";
+import type { ClusterBackup } from "./backups";
+import type { ReadContext } from "./connections";
+import { hasRecoveryRecord } from "./recoveryRecord";
+import { isApiStopped } from "./stoppedCluster";
 
 /** A file system of a hypervisor that has images. */
 export interface ImageFileSystem {
@@ -56,7 +56,7 @@ export function listImageFileSystems(
 
 /** `silent`: hypervisors that are known not to answer. */
 export async function observeClusterBackups(
-  context: Context,
+  context: ReadContext,
   silent: readonly string[] = [],
 ): Promise<ClusterBackupsSeen> {
   const { backups, unread } = await listBackups(context.pool, context, silent);
@@ -65,7 +65,7 @@ export async function observeClusterBackups(
 
 /** The part of the survey that belongs to a resource. Only hosts and the cluster have one. */
 export async function surveyResourceData(
-  context: Context,
+  context: ReadContext,
   type: string,
   { host }: WireMap,
   depth: AppsDepth,
@@ -88,7 +88,7 @@ export async function surveyResourceData(
 
 /** Sends that part to the CLI. A failure goes there too, and does not fail the refresh. */
 export async function sendDataSurvey(
-  context: Context,
+  context: ReadContext,
   type: string,
   inputs: WireMap,
 ): Promise<void> {

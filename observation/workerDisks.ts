@@ -1,13 +1,13 @@
 /** Reads the disks of the workers through their guests, to find the data of local volumes. */
-import { within } from "../../../base/wait";
-import type { WorkerDisks } from "../../../clients/apps/localData";
-import { ANSWER_SECONDS } from "../../../clients/host/guest";
-import { findGuestPaths } from "../../../clients/host/reads";
-import type { Context } from "../../lifecycle/resource";
-import { contactGuest } from "./view";
+import { within } from "../base/wait";
+import type { WorkerDisks } from "../clients/apps/localData";
+import { ANSWER_SECONDS } from "../clients/host/guest";
+import { findGuestPaths } from "../clients/host/reads";
+import type { ReadContext } from "./connections";
+import { contactGuest } from "./guests";
 
 /** For `locateClaims` and `observeLocalData`. A guest that does not answer is no error. */
-export function openWorkerDisks(context: Context, nodes: WorkerDisks["nodes"]): WorkerDisks {
+export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"]): WorkerDisks {
   const { pool } = context;
   return {
     members: pool.cluster().config.members,

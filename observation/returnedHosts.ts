@@ -3,19 +3,19 @@
  * names, the addresses and the CA of VMs on other hosts, so an old controller could take the
  * cluster back.
  */
-import { ProviderError } from "../../../base/errors";
-import { LAST_WRITES_REMEDY } from "../../../base/remedies";
-import { within } from "../../../base/wait";
-import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isVmDown } from "../../../clients/host/facts/vmFacts";
-import { hasVmInService, vmMoveRecord } from "../../../clients/host/vmPlace";
-import { ownCommand } from "../../../contract/commands";
-import type { FaultAndRemedy } from "../../../contract/faults";
-import { HOST_STATE_DIRECTORY, isController } from "../../../contract/names";
-import { list } from "../../../contract/plural";
-import { nameField } from "../../../contract/resources/fields";
-import type { Context } from "../../lifecycle/resource";
-import { ownVms } from "./hostRecords";
+import { ProviderError } from "../base/errors";
+import { LAST_WRITES_REMEDY } from "../base/remedies";
+import { within } from "../base/wait";
+import type { HostFacts } from "../clients/host/facts/hostFacts";
+import { isVmDown } from "../clients/host/facts/vmFacts";
+import { hasVmInService, vmMoveRecord } from "../clients/host/vmPlace";
+import { ownCommand } from "../contract/commands";
+import type { FaultAndRemedy } from "../contract/faults";
+import { HOST_STATE_DIRECTORY, isController } from "../contract/names";
+import { list } from "../contract/plural";
+import { nameField } from "../contract/resources/fields";
+import type { ReadContext } from "./connections";
+import { ownVms } from "./stackRecords";
 
 /** Each `status` waits this long for a forgotten host that drops packets. */
 const LOOK_SECONDS = 8;
@@ -48,7 +48,7 @@ function describeOldVms(host: string, found: readonly string[]): FaultAndRemedy 
  * as expected. `elsewhere`: the VMs that the state has on other hosts.
  */
 export async function lookAtForgottenHost(
-  context: Context,
+  context: ReadContext,
   host: string,
   elsewhere: readonly string[],
 ): Promise<FaultAndRemedy | undefined> {
@@ -68,7 +68,7 @@ export async function lookAtForgottenHost(
 
 /** Refuses to take the host in again. `strays`: its VMs that the site does not assign to it. */
 export async function refuseOldTwins(
-  context: Context,
+  context: ReadContext,
   host: string,
   facts: HostFacts,
   strays: readonly string[],

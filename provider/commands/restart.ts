@@ -15,28 +15,28 @@ import { list } from "../../contract/plural";
 import * as cluster from "../../contract/resources/k0sCluster";
 import * as node from "../../contract/resources/k0sNode";
 import * as vm from "../../contract/resources/microVm";
-import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
-import type { Context } from "../../provider/lifecycle/resource";
-import { RecordedInputsParser } from "../../provider/lifecycle/resourceValues";
-import { apiStoppedError, isApiStopped } from "../../provider/lifecycle/stoppedApi";
-import { observedClusterMembers } from "../../provider/resources/k0sCluster/plan";
-import { changeMember } from "../../provider/resources/k0sNode/change";
-import { runningK0sVersion, refuseMemberChange } from "../../provider/resources/k0sNode/preview";
-import { reportOutages } from "../../provider/resources/member/outages";
-import { readClusterView } from "../../provider/resources/member/view";
-import { microVmResource } from "../../provider/resources/microVm";
-import { ownPart } from "../../provider/resources/microVm/member";
-import { precheckVm, refuseVmChange } from "../../provider/resources/microVm/refusals";
-import { requireMachineId } from "../../provider/resources/shared/fields";
-import { activate } from "../../provider/resources/vm/activation";
-import { restartInputs } from "../../provider/resources/vm/memberVm";
-import { microVmState } from "../../provider/resources/vm/state";
-import { planRollout } from "../../provider/rollout/plan";
-import type { RolloutPlan } from "../../provider/rollout/plan";
-import { rolloutDowntimes } from "../../provider/rollout/planOutages";
-import { asSentence, describeRolloutPlan, blockerAndRemedy } from "../../provider/rollout/planText";
-import { isResource, selectResources } from "../pulumi/resources";
-import type { StackResource } from "../stack/stack";
+import { requireMachineId } from "../../observation/machineId";
+import { apiStoppedError, isApiStopped } from "../../observation/stoppedCluster";
+import { refuseIfClosed } from "../lifecycle/closedHosts";
+import type { Context } from "../lifecycle/resource";
+import { RecordedInputsParser } from "../lifecycle/resourceValues";
+import { observedClusterMembers } from "../resources/k0sCluster/plan";
+import { changeMember } from "../resources/k0sNode/change";
+import { runningK0sVersion, refuseMemberChange } from "../resources/k0sNode/preview";
+import { reportOutages } from "../resources/member/outages";
+import { readClusterView } from "../resources/member/view";
+import { microVmResource } from "../resources/microVm";
+import { ownPart } from "../resources/microVm/member";
+import { precheckVm, refuseVmChange } from "../resources/microVm/refusals";
+import { activate } from "../resources/vm/activation";
+import { restartInputs } from "../resources/vm/memberVm";
+import { microVmState } from "../resources/vm/state";
+import { planRollout } from "../rollout/plan";
+import type { RolloutPlan } from "../rollout/plan";
+import { rolloutDowntimes } from "../rollout/planOutages";
+import { asSentence, describeRolloutPlan, blockerAndRemedy } from "../rollout/planText";
+import { isOfType } from "./recorded";
+import type { ResourceInState } from "./recorded";
 
 /** Makes the context of a call for the resource with this URN. */
 export type ContextMaker = (urn: string) => Context;
@@ -47,7 +47,7 @@ export interface VmToRestart {
   isRunning: boolean;
   /** It does not run the installed system or hardware yet, and gets it with the restart. */
   isStale: boolean;
-  resource: StackResource;
+  resource: ResourceInState;
   /** Its `K0sNode`. Absent if it is not a member of the cluster. */
   member?: { urn: string; inputs: node.Inputs };
 }
@@ -59,25 +59,22 @@ export interface RestartPlan {
   clusterLines: string[];
 }
 
-export const stackVmNames = (resources: readonly StackResource[]): string[] =>
-  selectResources(resources, "MicroVm").flatMap(({ inputs }) => inputs.name ?? []);
-
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
 export async function planRestart(
   contextOf: ContextMaker,
-  resources: readonly StackResource[],
+  resources: readonly ResourceInState[],
   names: readonly string[],
 ): Promise<RestartPlan> {
-  const named = selectResources(resources, "MicroVm").filter(({ inputs }) =>
-    names.includes(inputs.name ?? ""),
+  const named = resources.filter(
+    (one) => isOfType(one, "MicroVm") && names.some((name) => name === one.inputs.name),
   );
-  const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one.resource)));
+  const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one)));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const plain = vms.filter(({ member }) => member === undefined);
   const members = vms.filter(({ member }) => member !== undefined);
   const first = plain.length === 0 ? [] : [plain];
   if (members.length === 0) return { stages: first, clusterLines: [] };
-  const recorded = resources.find((one) => isResource(one, "K0sCluster"));
+  const recorded = resources.find((one) => isOfType(one, "K0sCluster"));
   if (recorded === undefined) throw unfinished(list(nameList(members)));
   const context = contextOf(recorded.urn);
   const plan = await planMembers(context, recorded, nameList(members));
@@ -127,7 +124,7 @@ async function restartVm(
 }
 
 /** Reads a VM. Throws unless it belongs to this stack, and no change of it is half done. */
-async function observeVm(context: Context, { urn, inputs }: StackResource) {
+async function observeVm(context: Context, { urn, inputs }: ResourceInState) {
   const recorded = new RecordedInputsParser("MicroVm", vm.inputs).parse(urn, inputs);
   const { name, host } = recorded;
   refuseIfClosed(context, inputs, "restarted");
@@ -146,12 +143,12 @@ async function observeVm(context: Context, { urn, inputs }: StackResource) {
 
 async function checkVm(
   contextOf: ContextMaker,
-  resources: readonly StackResource[],
-  resource: StackResource,
+  resources: readonly ResourceInState[],
+  resource: ResourceInState,
 ): Promise<VmToRestart> {
   const context = contextOf(resource.urn);
   const ofNode = resources.find(
-    (one) => isResource(one, "K0sNode") && one.inputs.name === resource.inputs.name,
+    (one) => isOfType(one, "K0sNode") && one.inputs.name === resource.inputs.name,
   );
   const recorded =
     ofNode && new RecordedInputsParser("K0sNode", node.inputs).parse(ofNode.urn, ofNode.inputs);
@@ -179,7 +176,7 @@ async function checkVm(
 /** Plans as for a site in which only `restart` of these members differs from what runs. */
 async function planMembers(
   context: Context,
-  { urn, inputs }: StackResource,
+  { urn, inputs }: ResourceInState,
   names: readonly string[],
 ): Promise<RolloutPlan> {
   const recorded = new RecordedInputsParser("K0sCluster", cluster.inputs).parse(urn, inputs);
@@ -222,7 +219,7 @@ function stagesOf({ steps }: RolloutPlan, members: readonly VmToRestart[]): VmTo
   return stages;
 }
 
-const stoppedBySite = ({ urn }: StackResource): ProviderError =>
+const stoppedBySite = ({ urn }: ResourceInState): ProviderError =>
   new ProviderError(
     "checks",
     `${parseUrn(urn).name} is stopped by the site`,
