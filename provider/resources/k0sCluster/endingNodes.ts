@@ -24,7 +24,7 @@ export function warnOfEndingNodes(
   before: Inputs | undefined,
 ): Promise<void> {
   const cluster = context.pool.cluster();
-  return ifClusterAnswers(context, wanted.name, async (call) => {
+  return ifClusterAnswers(context, wanted.name, "whether PVCs lose their node", async (call) => {
     const observed = await cluster.observe(call);
     for (const [name, last] of Object.entries(membersOfLastUpdate(wanted, before))) {
       const member = wanted.members[name];

@@ -59,7 +59,8 @@ export async function checkLeavingMembers(
   );
   if (before === undefined || gone.length === 0) return;
   const cluster = context.pool.cluster();
-  await ifClusterAnswers(context, wanted.name, async (call) => {
+  const what = `the drain and the data of ${list(gone.map(([name]) => name))}`;
+  await ifClusterAnswers(context, wanted.name, what, async (call) => {
     const observed = await cluster.observe(call);
     // By the address: another machine may have joined under the name of a member.
     const leavers = gone.flatMap(([name, member]): Named[] => {

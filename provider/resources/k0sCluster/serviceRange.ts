@@ -24,7 +24,7 @@ export async function checkServiceRangeChange(
   if (isApiStopped(context)) throw apiStoppedError(context, "cluster.loadBalancer");
   const removed = previous.filter((address) => !range.includes(address));
   if (removed.length === 0) return;
-  await ifClusterAnswers(context, name, async (call) => {
+  await ifClusterAnswers(context, name, "which Services lose their address", async (call) => {
     const services = await listLoadBalancers(context.pool.cluster().objects(call));
     const losing = services.flatMap(({ name: service, addresses, requested }) =>
       addresses

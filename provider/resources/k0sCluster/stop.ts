@@ -249,7 +249,7 @@ async function blockersOfDrain(context: Context, wanted: readonly Named[]): Prom
   const cluster = context.pool.cluster();
   const rollout = context.pool.rollout();
   try {
-    await ifClusterAnswers(context, list(nameList(wanted)), (call) =>
+    await ifClusterAnswers(context, list(nameList(wanted)), "what blocks the drain", (call) =>
       gateAll({ call, cluster, rollout, wanted, attempts: 1 }, "change"),
     );
     return [];

@@ -65,7 +65,7 @@ export async function warnOfCutOffClaims(
 async function readStorage(context: Context, name: string): Promise<Storage | undefined> {
   if (isApiStopped(context)) return undefined;
   let storage: Storage | undefined;
-  await ifClusterAnswers(context, name, async (call) => {
+  await ifClusterAnswers(context, name, "whether PVCs lose their data", async (call) => {
     const { nodes } = await context.pool.cluster().observe(call);
     storage = { nodes, volumes: (await listPinnedVolumes(context, call)).filter(hasBoundClaim) };
   });

@@ -88,7 +88,7 @@ export async function awaitNodeFinalizers(deleting: Deleting): Promise<K0sState>
 /** Warns if finalizers keep the objects of a member that has left. */
 export function warnOfStuckFinalizers(context: Context, wanted: Named): Promise<void> {
   const { pool, log, urn, workSeconds } = context;
-  return ifClusterAnswers(context, wanted.name, async (call) => {
+  return ifClusterAnswers(context, wanted.name, "whether its node is gone", async (call) => {
     const deleting = { call: { ...call, workSeconds }, cluster: pool.cluster(), wanted };
     const deleted = deletedOf(wanted, await awaitNodeFinalizers(deleting));
     if (deleted.length === 0) return;

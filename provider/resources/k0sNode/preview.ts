@@ -61,7 +61,7 @@ export async function refuseMemberChange(
 
 /** The host shows only an OSD that has a raw volume of its own. */
 function refuseMoveOfOsd(context: Context, { name, hostName }: Inputs): Promise<void> {
-  return ifClusterAnswers(context, name, async (call) => {
+  return ifClusterAnswers(context, name, "whether it runs an OSD", async (call) => {
     const pods = await (await context.pool.cluster().api(call)).listPods(hostName);
     const osd = pods.find(({ labels }) => labels["app"] === "rook-ceph-osd");
     if (osd !== undefined) throw osdMoveError(name, `it runs the OSD ${osd.name}`);
@@ -75,7 +75,7 @@ export async function refuseJoin(
   observed: K0sState,
 ): Promise<void> {
   if (vm?.running === false || isK0sMember(hostName, role, observed)) return;
-  await ifClusterAnswers(context, name, (call) =>
+  await ifClusterAnswers(context, name, "whether it can join", (call) =>
     refuseEtcdAlarm(call, context.pool.cluster(), `${name} cannot join`),
   );
 }

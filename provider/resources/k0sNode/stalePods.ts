@@ -62,7 +62,7 @@ export async function explainStalePods(
     (await readGuest(context, member).catch(() => undefined))?.podSettings?.["nameserver"];
   if (old === undefined || old === member.nameservers.join(" ")) return "";
   const parts: string[] = [];
-  await ifClusterAnswers(context, member.name, async () => {
+  await ifClusterAnswers(context, member.name, "which pods keep the old nameservers", async () => {
     const readers = (await listRunningPods(context, member)).filter(usesNodeNameservers);
     const own = ownServicePods(readers);
     const others = readers.filter((pod) => !own.some((one) => one.pod === pod)).map(podName);

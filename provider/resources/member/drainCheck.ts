@@ -3,7 +3,7 @@ import { ProviderError, isUnanswered } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
-import { otherSchedulableNodes } from "../../../clients/k0s/members";
+import { nameList, otherSchedulableNodes } from "../../../clients/k0s/members";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { withRemedyBelow } from "../../../contract/faults";
@@ -14,10 +14,14 @@ import { forecastDrain } from "../../rollout/drainForecast";
 import type { DrainForecast } from "../../rollout/drainForecast";
 import { refuseEtcdAlarm } from "./alarms";
 
-/** Runs a short check, and skips it if the API does not answer. The change itself reports that. */
+/**
+ * Runs a short check. If the API does not answer, it warns that `what` was not checked, and does
+ * not fail: the change may be what brings the API back.
+ */
 export async function ifClusterAnswers(
   context: Context,
   who: string,
+  what: string,
   work: (call: Call) => Promise<void>,
 ): Promise<void> {
   const { name } = context.pool.cluster().config;
@@ -25,6 +29,10 @@ export async function ifClusterAnswers(
     await withKubeErrors(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
+    context.log.warning(
+      context.urn,
+      `${who}: not checked, because the API does not answer: ${what}`,
+    );
   }
 }
 
@@ -41,7 +49,8 @@ export async function checkDrainBeforeRestart(
   // While this run moves pods, the counts of budgets change. The drain makes its own checks.
   if (context.pool.rollout().goingDown.size > 0) return;
   const cluster = context.pool.cluster();
-  await ifClusterAnswers(context, list(members.map(({ name }) => name)), async (call) => {
+  const who = list(nameList(members));
+  await ifClusterAnswers(context, who, "what stops or delays the drain", async (call) => {
     const { nodes } = await cluster.observe(call);
     const targets = otherSchedulableNodes(members, await cluster.members(call));
     const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);

@@ -54,10 +54,8 @@ export async function reportOutages(
     ];
   } catch (error) {
     if (context.signal.aborted) throw error;
-    // The plan already says that the API does not answer.
-    if (!isUnanswered(error)) {
-      log.warning(urn, `the apps and the Services were not read: ${errorText(error)}`);
-    }
+    const why = isUnanswered(error) ? "the API does not answer" : errorText(error);
+    log.warning(urn, `not checked: which apps and Services stop: ${why}`);
     return [];
   }
 }

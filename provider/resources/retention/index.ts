@@ -34,7 +34,7 @@ async function requireRetained(context: Context): Promise<Coverage> {
 /** Says which volumes the run retains, and which claims it cannot cover. */
 async function explain(context: Context, { cluster }: Inputs): Promise<string | undefined> {
   const lines: string[] = [];
-  await ifClusterAnswers(context, KEY, async (call) => {
+  await ifClusterAnswers(context, KEY, "which volumes it retains", async (call) => {
     const objects = context.pool.cluster().objects(call);
     const volumes = await listPersistentVolumes(objects);
     const claims = await listVolumeClaims(objects);

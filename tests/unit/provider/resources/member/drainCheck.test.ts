@@ -43,11 +43,15 @@ test("only warns of a reboot that is not certain", async () => {
   expect(warnings).toEqual([expect.stringMatching(/^if hv1 reboots: w1 cannot be drained/)]);
 });
 
-test("passes if no other node takes pods, or if the API does not answer", async () => {
+test("passes if no other node takes pods", async () => {
   await check(["w1", "w2"]);
+  expect(warnings).toEqual([]);
+});
+
+test("says what it has not checked if the API does not answer", async () => {
   cluster.observe = () => Promise.reject(new ProviderError("unreachable", "no answer"));
   await check(["w1"]);
-  expect(warnings).toEqual([]);
+  expect(warnings).toEqual([expect.stringMatching(/^w1: not checked, .*the drain$/)]);
 });
 
 test("refuses during an alarm of etcd, also if no other node takes pods", async () => {
