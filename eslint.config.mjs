@@ -49,6 +49,7 @@ const OPERATIONS = [
   "images",
   "forge",
   "lock",
+  "ending",
   "plan/progress",
   "plan/report",
   "plan",
@@ -59,6 +60,22 @@ const OPERATIONS = [
   "stack/hostLoss",
   "pulumi",
   "terminal",
+];
+/**
+ * All modules of provider/ that operations/ may import. A command that needs more of a resource
+ * gets it through provider/commands/, so that the resource's users are found in one place.
+ */
+const PROVIDER_FOR_OPERATIONS = [
+  "commands/drain",
+  "commands/erase",
+  "commands/hostChecks",
+  "commands/read",
+  "commands/recover",
+  "commands/restart",
+  "commands/restore",
+  "backup/backups",
+  "lifecycle/pool",
+  "lifecycle/resource",
 ];
 /** The provider's folders. Each line imports only from itself and from the lines below it. */
 const LAYERS = [
@@ -93,7 +110,10 @@ const RESOURCES = readdirSync(`${import.meta.dirname}/provider/resources`).filte
 );
 const TOP = ["cli", "operations", "support", "tools", "lab", "bench", "tests", "index"];
 const OUTSIDE = [...TOP, "components", "evaluation", "gitops", "site"];
-const NOT_IN_PROGRAM = `${up(...TOP, "provider", "library")}|${WHOLE_SDK}`;
+/** The folders that connect to the machines of a site. */
+const CONNECTED = ["provider", "observation"];
+const NOT_IN_PROGRAM = `${up(...TOP, ...CONNECTED, "library")}|${WHOLE_SDK}`;
+const INSIDE_PROVIDER = `^(\\.\\./)+provider/(?!(${PROVIDER_FOR_OPERATIONS.join("|")})(\\.js)?$)`;
 
 /** These forms only pack lines. The tables of tests may use them. */
 const PACKED = [
@@ -123,7 +143,7 @@ const above = (lines, name) =>
 const layer = (folder, line, more = []) =>
   boundary([`provider/${folder}/**/*.ts`], up(...OUTSIDE, ...above(LAYERS, line), ...more));
 const client = (name) =>
-  boundary([`clients/${name}/**/*.ts`], up(...OUTSIDE, "provider", ...above(CLIENTS, name)));
+  boundary([`clients/${name}/**/*.ts`], up(...OUTSIDE, ...CONNECTED, ...above(CLIENTS, name)));
 
 function resource(name) {
   const allowed = [name, ...(name === "shared" ? [] : COMMON), ...(BUILDS_ON[name] ?? [])];
@@ -131,7 +151,16 @@ function resource(name) {
   return layer(`resources/${name}`, "resources", others);
 }
 
-/** The rules for one folder of operations/. They also hold for `import()`. */
+/** A boundary that also holds for `import()`, as a call and as a type. */
+function strictBoundary(files, forbidden) {
+  const source = `[source.value=/${forbidden.replaceAll("/", "\\x2f")}/]`;
+  const selector = `:matches(ImportExpression, TSImportType)${source}`;
+  const lazy = { selector, message: "CONTRIBUTING.md says what imports what." };
+  const { rules } = boundary(files, forbidden);
+  return { files, rules: { ...rules, "no-restricted-syntax": ["error", ...PACKED, lazy] } };
+}
+
+/** The rules for one folder of operations/. */
 function operation(folder) {
   const place = OPERATIONS.indexOf(folder);
   if (place === -1) throw new Error(`add operations/${folder} to OPERATIONS in eslint.config.mjs`);
@@ -139,11 +168,8 @@ function operation(folder) {
     const path = relative(folder, other).replace(/^(?!\.)/, "./");
     return `^${path.replaceAll(".", "\\.")}/[^/]+$`;
   });
-  const forbidden = [...higher, up(...TOP), WHOLE_SDK].join("|");
-  const { files, rules } = boundary([`operations/${folder}/*.ts`], forbidden);
-  const selector = `ImportExpression[source.value=/${forbidden.replaceAll("/", "\\x2f")}/]`;
-  const lazy = { selector, message: "CONTRIBUTING.md says what imports what." };
-  return { files, rules: { ...rules, "no-restricted-syntax": ["error", ...PACKED, lazy] } };
+  const forbidden = [...higher, up(...TOP), INSIDE_PROVIDER, WHOLE_SDK].join("|");
+  return strictBoundary([`operations/${folder}/*.ts`], forbidden);
 }
 const OPERATION_FOLDERS = new Set(
   readdirSync(`${import.meta.dirname}/operations`, { recursive: true })
@@ -184,38 +210,39 @@ export default tseslint.config(
     ["evaluation", "gitops"],
     ["gitops", "evaluation"],
   ].map(([one, other]) =>
-    boundary([`${one}/**/*.ts`], `${up(...TOP, "components", "provider", other)}|^@pulumi/`),
+    boundary([`${one}/**/*.ts`], `${up(...TOP, "components", ...CONNECTED, other)}|^@pulumi/`),
   ),
   boundary(["support/**/*.ts"], up("tools", "lab", "bench", "tests")),
   boundary(["tools/**/*.ts"], up("lab", "bench", "tests")),
   boundary(["lab/**/*.ts"], "^(\\.\\./)+tools/"),
-  boundary(["base/**/*.ts"], up(...OUTSIDE, "provider", "clients")),
+  boundary(["base/**/*.ts"], up(...OUTSIDE, ...CONNECTED, "clients")),
   boundary(
     ["cli/**/*.ts"],
-    `${up("provider", "support", "tools", "lab", "bench", "tests", "index")}|${WHOLE_SDK}`,
+    `${up(...CONNECTED, "support", "tools", "lab", "bench", "tests", "index")}|${WHOLE_SDK}`,
   ),
   boundary(
     ["contract/**/*.ts"],
     "^(?!\\.|zod$)|" +
-      up(...TOP.filter((name) => name !== "index"), "site", "components", "provider"),
+      up(...TOP.filter((name) => name !== "index"), "site", "components", ...CONNECTED),
   ),
   boundary(["contract/ip.ts"], "^(?!ipaddr\\.js$)"),
   boundary(["contract/guestKey.ts"], "^(?!(node:crypto|\\./age)$)"),
   boundary(
     ["site/**/*.ts"],
-    up("components", "provider", "operations", "cli", "lab") +
+    up("components", ...CONNECTED, "operations", "cli", "lab") +
       "|^@pulumi/|^node:(fs|net|child_process)",
     ["site/load.ts", "site/module/process.ts", "site/stack.ts"],
   ),
   { ignores: ["tests/**"], rules: { "no-restricted-syntax": ["error", ...PACKED] } },
   ...[...OPERATION_FOLDERS].map(operation),
+  strictBoundary(["observation/**/*.ts"], `${up(...OUTSIDE, "provider")}|^@pulumi/`),
   {
     files: ["provider/protocol/**/*.ts"],
     rules: { "no-restricted-syntax": ["error", ...PACKED, ...UNESCAPED] },
   },
   // The engine shows the output of the program and of the provider as messages.
   {
-    files: ["{components,provider,evaluation,gitops,site,clients}/**/*.ts"],
+    files: ["{components,provider,observation,evaluation,gitops,site,clients}/**/*.ts"],
     rules: { "no-console": "error" },
   },
   { files: ["**/wire.ts"], rules: { "@typescript-eslint/consistent-type-assertions": "off" } },

@@ -51,3 +51,9 @@ export function isUserResourceUrn(urn: string): boolean {
   }
   return !["pulumi:", "microvm:", COMPONENT_PREFIX].some((ours) => type.startsWith(ours));
 }
+
+/** The stack of a URN, for messages. */
+export function describeStack(urn: string): string {
+  const { stack, project } = parseUrn(urn);
+  return project === "" ? urn : `stack ${stack} of project ${project}`;
+}

@@ -124,3 +124,5 @@ export const OWN_FIELD_MANAGER = "pulumi-microvm";
 
 /** The PVC that has the repositories of Gitea, unless its values name another. */
 export const GITEA_CLAIM = "gitea-shared-storage";
+
+export const PULUMI_PACKAGE_NAME = "microvm";

@@ -198,3 +198,6 @@ export const vmReservationSchema = z
   })
   .meta({ id: "VmWants" });
 export type VmWants = z.infer<typeof vmReservationSchema>;
+
+/** The `status` of a VM whose move to another host must be made, finished or undone. */
+export const MOVING_STATUS = "moving";

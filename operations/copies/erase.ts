@@ -18,7 +18,7 @@ import { isUserResourceUrn, urnPrefixForStack } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { pulumiCommand } from "../../contract/commands";
 import { shortList } from "../../contract/plural";
-import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
+import type { StackObjects } from "../../provider/commands/erase";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
 import { readProjectName } from "../pulumi/config";

@@ -13,7 +13,7 @@ import { printableShellWord } from "../../base/shell";
 import { ownProjectCommand, pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import { copyStackName } from "../../contract/copies";
 import { fromJson } from "../../contract/json";
-import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
+import type { StackObjects } from "../../provider/commands/erase";
 import { Locked } from "../lock/backend";
 import { CliError, EXIT } from "../terminal/errors";
 import { eraseHeldCopy, withCopyHosts } from "./erase";

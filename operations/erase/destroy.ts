@@ -13,7 +13,7 @@ import { isUnknownStack } from "../pulumi/access";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
 import { watchState } from "../pulumi/stacks";
-import type { DestroyRequest, HostData } from "../stack/erasure";
+import type { DestroyRequest, HostData } from "../../provider/commands/erase";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../stack/protection";
 import { readSiteQuietly } from "../stack/site";
 import type { StackHosts } from "../stack/stackHosts";

@@ -5,7 +5,7 @@ import { HOST_STATE_DIRECTORY } from "../../contract/names";
 import { isResource, selectResources } from "../pulumi/resources";
 import type { ResourceView } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
-import type { HostData } from "../stack/erasure";
+import type { HostData } from "../../provider/commands/erase";
 import { findResourceHost } from "../stack/stack";
 import type { StackResource } from "../stack/stack";
 import type { StackState } from "../stack/state";

@@ -6,7 +6,7 @@ import type { SiteModel } from "../../site/model";
 import { namesOfVm, protectsVolume } from "../../site/protection";
 import type { ProtectedItems } from "../../site/protection";
 import { urnLabel } from "../pulumi/urn";
-import type { HostData } from "../stack/erasure";
+import type { HostData } from "../../provider/commands/erase";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import { destroyedVolumes, hasHypervisorInput } from "./plan";

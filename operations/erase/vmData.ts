@@ -3,7 +3,7 @@ import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { DOCS } from "../../contract/manual";
 import { isResource } from "../pulumi/resources";
-import type { HostData } from "../stack/erasure";
+import type { HostData } from "../../provider/commands/erase";
 import { recheckAfterAnswer, findStackProtection } from "../stack/protection";
 import { readSiteQuietly } from "../stack/site";
 import { findResourceHost } from "../stack/stack";

@@ -1,14 +1,13 @@
 /** `pulumi-microvm drain HOST` and `undrain HOST`: before and after manual work on a hypervisor. */
 import { hasReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
+import type { HostDrainActions } from "../../provider/commands/drain";
 import { printForeignCordons } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-
-type Drain = NonNullable<ReturnType<StackHosts["drainOf"]>>;
 
 const SLOW_DRAIN_MS = 10_000;
 
@@ -60,7 +59,7 @@ function onHost(
   terminal: Terminal,
   host: string,
   flags: StackFlags,
-  work: (wanted: Drain, stackHosts: StackHosts) => Promise<void>,
+  work: (wanted: HostDrainActions, stackHosts: StackHosts) => Promise<void>,
 ): Promise<void> {
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const config = state.config.cluster;

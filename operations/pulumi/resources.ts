@@ -9,9 +9,9 @@
  */
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
+import { PULUMI_PACKAGE_NAME } from "../../contract/names";
 import type { ResourceInputs, ResourceOutputs, ResourceType } from "../../contract/resources";
 import { RESOURCE_DECLARATIONS } from "../../contract/resources/declarations";
-import { PULUMI_PACKAGE_NAME } from "../../provider/resources";
 
 /** zod gives a schema without properties an index signature. */
 type Names<Properties> = string extends keyof Properties ? never : keyof Properties;

@@ -9,8 +9,9 @@ import { quorumSize } from "../../clients/k0s/members";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
+import type { SurveyedMember } from "../../provider/commands/recover";
 import { refuseRecovery } from "../terminal/errors";
-import type { SurveyedHost, SurveyedMember } from "./cluster/survey";
+import type { SurveyedHost } from "./cluster/survey";
 
 export interface PlacedVm {
   name: string;

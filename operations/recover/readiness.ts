@@ -7,9 +7,8 @@ import { hostCapacityInputs, hostLinks } from "../../components/vmInputs";
 import type { GitOpsReading } from "../../gitops/readGitOps";
 import { inspectGitCheckout } from "../../gitops/repository";
 import type { Context } from "../../provider/lifecycle/resource";
-import { collectHostDemand } from "../../provider/resources/hypervisor/demand";
 import type { SiteModel } from "../../site/model";
-import { runHostCheck } from "../stack/hostChecks";
+import { runHostCheck, collectHostDemand } from "../../provider/commands/hostChecks";
 import { refuseRecovery } from "../terminal/errors";
 import type { SiteLosses } from "./losses";
 

@@ -7,14 +7,16 @@ import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
+import { findAnsweringAddresses, surveyMembers } from "../../provider/commands/recover";
+import type { SurveyedMember } from "../../provider/commands/recover";
 import type { SiteModel } from "../../site/model";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";
 import { withRevealedSecrets } from "../stack/stack";
 import type { StackState } from "../stack/state";
 import { refuseRecovery } from "../terminal/errors";
-import { findAnsweringAddresses, surveyHostForRecovery, surveyMembers } from "./cluster/survey";
-import type { SurveyedHost, SurveyedMember } from "./cluster/survey";
+import { surveyHostForRecovery } from "./cluster/survey";
+import type { SurveyedHost } from "./cluster/survey";
 import type { RecordedSite, SiteLosses, SiteSurvey } from "./losses";
 
 export const surveySiteMembers = (

@@ -11,7 +11,7 @@ import type { ConfirmedLosses } from "../../contract/confirmation";
 import { DOCS } from "../../contract/manual";
 import { HOST_STATE_DIRECTORY } from "../../contract/names";
 import { BYTES_PER_MIB, formatSize } from "../../contract/sizes";
-import { listOutdatedImages } from "../../provider/resources/move/outdated";
+import { listOutdatedImages } from "../../observation/outdatedImages";
 import type { Stack, StackResource } from "./stack";
 
 /** A thing on a host with a record of this stack, which the state does not know. */

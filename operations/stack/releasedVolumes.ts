@@ -18,7 +18,7 @@ import type { PersistentVolume } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { apiStoppedError, isApiStopped } from "../../observation/stoppedCluster";
 import type { Context } from "../../provider/lifecycle/resource";
-import { pvClaimNames, coverageOf, unboundIn } from "../../provider/resources/retention/retain";
+import { pvClaimNames, coverageOf, unboundIn } from "../../clients/kube/retain";
 
 /** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */
 export const PV_REATTACHING = "pulumi-microvm/reattaching";

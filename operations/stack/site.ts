@@ -1,6 +1,7 @@
 /** The site file of a stack, and the flake of it. */
 import { dirname, join, resolve } from "node:path";
 import type { ProviderConfig } from "../../base/configSchema";
+import { parseProviderConfig } from "../../base/parseConfig";
 import { NoSiteFile, nearestProject } from "../../base/project";
 import { siteFilesByStack } from "../../base/stackFiles";
 import { providerHostsJson } from "../../components/providerInputs";
@@ -9,7 +10,6 @@ import { unlessThrown } from "../../contract/errors";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { hasCopiesKey } from "../../site/load";
 import type { LoadedSite } from "../../site/load";
 import type { SiteModel } from "../../site/model";

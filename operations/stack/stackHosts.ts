@@ -7,34 +7,28 @@ import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ownCommand } from "../../contract/commands";
 import type { ProviderConfig } from "../../contract/resources/config";
 import { pendingMemberMoves } from "../../observation/guests";
-import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
 import { HostPool } from "../../provider/lifecycle/pool";
-import { RESOURCES_BY_TOKEN } from "../../provider/resources";
+import { listOutdatedImages } from "../../observation/outdatedImages";
+import { prepareHostDrain } from "../../provider/commands/drain";
+import type { HostDrainActions } from "../../provider/commands/drain";
+import { resourceToken } from "../pulumi/resources";
 import {
+  eraseHostData,
+  findStackData,
+  findVmDataOnHost,
+  purgeOutdatedImage,
   eraseCopy,
   notACopyError,
-  objectsOn,
-} from "../../provider/resources/hypervisor/stackObjects";
-import type { StackObjects } from "../../provider/resources/hypervisor/stackObjects";
-import { listOutdatedImages, purgeOutdatedImage } from "../../provider/resources/move/outdated";
-import { drainHost, undrainHost } from "../../provider/rollout/hostDrain";
-import {
-  describeApiWithoutHost,
-  membersOnHost,
-  rebootQuorumRefusals,
-} from "../../provider/rollout/hostReboot";
-import { blockerAndRemedy } from "../../provider/rollout/planText";
-import { resourceToken } from "../pulumi/resources";
-import { eraseHostData, findStackData, findVmDataOnHost } from "./erasure";
-import type { DestroyRequest, HostData } from "./erasure";
+  findStackObjects,
+  removeUnrecorded,
+} from "../../provider/commands/erase";
+import type { DestroyRequest, HostData, StackObjects } from "../../provider/commands/erase";
 import { orphanConfirmation, orphanAsVm, orphanAsVolume } from "./orphans";
 import type { Orphan } from "./orphans";
 import type { Stack } from "./stack";
 import { StackObserver } from "./stackObserver";
 
 const PURGE_SECONDS = 3600;
-/** Added to the limits of the drains: time for the cluster to become healthy, and for requests. */
-const MARGIN_SECONDS = 120;
 
 /** The hosts of a stack. Close it afterwards. */
 export class StackHosts extends StackObserver {
@@ -61,8 +55,6 @@ export class StackHosts extends StackObserver {
   /** Removes the object and its data, if they are still as in `facts`. */
   async purge(orphan: Orphan, facts: HostFacts): Promise<void> {
     const type = orphan.kind === "VM" ? "MicroVm" : "Volume";
-    const resource = RESOURCES_BY_TOKEN.get(resourceToken(type));
-    if (resource === undefined) throw new Error(`no resource ${type}`);
     const context = {
       ...within(this.context(orphan.urn), PURGE_SECONDS),
       workSeconds: PURGE_SECONDS,
@@ -71,19 +63,15 @@ export class StackHosts extends StackObserver {
     const outdated = listOutdatedImages(facts).find(({ name }) => name === orphan.name);
     if (outdated !== undefined) return purgeOutdatedImage(context, orphan.host, facts, outdated);
     const inputs = orphan.kind === "VM" ? orphanAsVm(orphan, facts) : orphanAsVolume(orphan, facts);
-    await resource.remove(context, inputs, {});
+    await removeUnrecorded(context, resourceToken(type), inputs);
   }
 
   /**
    * What the hosts have of any stack, by their own records. Empty if they have nothing. Throws if a
    * host cannot be read or is in maintenance. Skips hosts with `forget`.
    */
-  async objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
-    const context = this.context(urnPrefixForStack(stack));
-    const open = this.unforgotten(hosts);
-    for (const host of open) refuseIfClosed(context, { host }, "read");
-    const found = await Promise.all(open.map((host) => objectsOn(context, host)));
-    return found.filter((one) => one !== undefined);
+  objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
+    return findStackObjects(this.context(urnPrefixForStack(stack)), this.unforgotten(hosts));
   }
 
   /**
@@ -118,25 +106,8 @@ export class StackHosts extends StackObserver {
   }
 
   /** The drain of a hypervisor. Undefined if no member of a cluster runs there. */
-  drainOf(host: string, onStatus: (text: string) => void) {
-    const { pool } = this;
-    const config = this.state.config.cluster;
-    const members = config === undefined ? [] : membersOnHost(config, host);
-    if (config === undefined || members.length === 0) return undefined;
-    const seconds = MARGIN_SECONDS + members.length * config.drain.timeoutSeconds;
-    const call = within(this.context(this.state.prefix, onStatus), seconds);
-    const wanted = { call, cluster: pool.cluster(), rollout: pool.rollout(), host, members };
-    const underLock = (command: string, work: typeof drainHost): Promise<string[]> =>
-      pool.clusterLock.hold(call, (own) => work({ ...wanted, call: own }), `${command} ${host}`);
-    return {
-      members: members.map(({ name }) => name),
-      /** Why the cluster cannot work without this host. */
-      refusals: () =>
-        rebootQuorumRefusals(wanted.cluster.config, host).map((one) => blockerAndRemedy(one).what),
-      describeQuorum: () => describeApiWithoutHost(wanted.cluster.config, host),
-      drain: () => underLock("drain", drainHost),
-      undrain: () => underLock("undrain", undrainHost),
-    };
+  drainOf(host: string, onStatus: (text: string) => void): HostDrainActions | undefined {
+    return prepareHostDrain(this.context(this.state.prefix, onStatus), host);
   }
 
   private unforgotten(hosts = this.hostNames()): string[] {

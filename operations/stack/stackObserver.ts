@@ -20,14 +20,11 @@ import type { LoadBalancerService } from "../../clients/kube/services";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { Notice } from "../../contract/notices";
 import { inputs as hypervisorInputs } from "../../contract/resources/hypervisor";
+import { MOVING_STATUS } from "../../contract/resources/vm";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
-import { RESOURCES_BY_TOKEN } from "../../provider/resources";
-import { freeHostCapacity } from "../../provider/resources/hypervisor/demand";
-import type { FreeHostCapacity } from "../../provider/resources/hypervisor/demand";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { hostHasStackRecords, lostRecordsError } from "../../observation/stackRecords";
-import { MOVING_STATUS } from "../../provider/resources/vm/state";
 import { appsNotRead, readAppsStatus, withStrayDirectories } from "../../observation/apps";
 import type { AppsStatus } from "../../observation/apps";
 import { listImageFileSystems } from "../../observation/data";
@@ -35,6 +32,9 @@ import type { ImageFileSystem } from "../../observation/data";
 import { otherMachineError } from "../../observation/machineId";
 import { hasRecoveryRecord } from "../../observation/recoveryRecord";
 import { isApiStopped } from "../../observation/stoppedCluster";
+import { freeHostCapacity } from "../../provider/commands/hostChecks";
+import type { FreeHostCapacity } from "../../provider/commands/hostChecks";
+import { readResource } from "../../provider/commands/read";
 import { isResource, selectResources, viewResource } from "../pulumi/resources";
 import { hostOrphans } from "./orphans";
 import type { Orphan } from "./orphans";
@@ -312,19 +312,15 @@ export class StackObserver {
     resource: StackResource,
     project: string,
   ): Promise<Omit<ResourceStatus, "warnings">> {
-    const { urn, type, id, inputs, outputs } = resource;
-    const bound = RESOURCES_BY_TOKEN.get(type);
+    const { urn, inputs, outputs } = resource;
     const status = { resource, observed: undefined, paths: [], reason: "" };
     const { host } = inputs;
     const closed = typeof host === "string" ? this.pool.closed(host) : undefined;
     if (closed !== undefined) return { ...status, observed: outputs, condition: closed };
-    if (bound === undefined)
-      return { ...status, condition: "unread", reason: `unknown type ${type}` };
     try {
-      const found = await bound.read({ ...this.context(urn), project }, id, inputs, outputs);
+      const found = await readResource({ ...this.context(urn), project }, resource);
       if (found === undefined) return { ...status, condition: "gone" };
-      const observed = found.properties;
-      const paths = [...bound.diff(observed, inputs, inputs, []).keys()].sort();
+      const { observed, paths } = found;
       const condition = paths.length === 0 ? "ok" : "drifted";
       const movingOn = await this.locateMovingVm(resource, observed);
       return { ...status, observed, paths, condition, movingOn };

@@ -1,10 +1,10 @@
 /** The state of a stack: what the provider manages, and how it reaches the hosts. */
 import type { ProviderConfig } from "../../base/configSchema";
+import { parseProviderConfig } from "../../base/parseConfig";
 import { urnStackPrefix } from "../../base/urn";
 import { WIRE_SIG_KEY, SecretValue, toPropertyMap, toWireValue } from "../../base/wire";
 import type { WireValue, WireMap } from "../../base/wire";
 import { clusterJson } from "../../components/providerInputs";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { readUrnPrefix } from "../pulumi/config";
 import { parseDeployment, exportState } from "../pulumi/stacks";
 import type { ExportedResource } from "../pulumi/stacks";

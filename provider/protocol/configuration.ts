@@ -1,38 +1,14 @@
-/** Checks, compares and parses the configuration of the provider. Pure. */
+/** Checks and compares the configuration of the provider. Pure. */
 import { z } from "zod";
-import { parseJson } from "../../contract/json";
 import { ROLES_WITHOUT_CLUSTER } from "../../contract/names";
 import { SECRET_CONFIG_KEYS } from "../../contract/resources/secrets";
 import { diffProperties } from "../../base/diff";
 import type { PathChanges } from "../../base/diff";
-import { ProviderError } from "../../base/errors";
 import { localConfigSchema } from "../../base/configSchema";
-import type { ProviderConfig } from "../../base/configSchema";
+import { decodeConfigValue, decodeConfig } from "../../base/parseConfig";
 import type { CheckedInputs, InputFault } from "../lifecycle/resource";
-import { SecretValue, containsUnknown, revealSecrets, markKeysSecret } from "../../base/wire";
-import type { WireValue, WireMap } from "../../base/wire";
-
-/** The engine passes structured configuration as JSON text. */
-function opened(value: WireValue): unknown {
-  if (value instanceof SecretValue) return opened(value.value);
-  if (typeof value !== "string" || !/^[[{]|^(true|false)$/.test(value)) return value;
-  return parseJson(value) ?? value;
-}
-
-function openedMap(inputs: WireMap): Record<string, unknown> {
-  return Object.fromEntries(
-    Object.entries(inputs)
-      .filter(([key]) => key !== "version" && key !== "__internal")
-      .map(([key, value]) => [key, opened(value)]),
-  );
-}
-
-export function parseProviderConfig(inputs: WireMap): ProviderConfig {
-  const parsed = localConfigSchema.safeParse(openedMap(revealSecrets(inputs)));
-  if (parsed.success) return parsed.data;
-  const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
-  throw new ProviderError("input", `the provider's configuration: ${faults.join("; ")}`);
-}
+import { containsUnknown, revealSecrets, markKeysSecret } from "../../base/wire";
+import type { WireMap } from "../../base/wire";
 
 /**
  * Checks the configuration, and marks the private key as secret. Hosts that left the site stay as
@@ -43,7 +19,7 @@ export function checkProviderConfig(news: WireMap, olds: WireMap | undefined): C
   if (news["cluster"] === ROLES_WITHOUT_CLUSTER) return checkWithoutCluster(news, olds);
   const inputs = markKeysSecret(news, SECRET_CONFIG_KEYS);
   if (containsUnknown(inputs)) return { inputs, faults: [] };
-  const parsed = localConfigSchema.safeParse(openedMap(revealSecrets(inputs)));
+  const parsed = localConfigSchema.safeParse(decodeConfig(revealSecrets(inputs)));
   if (!parsed.success) {
     const faults = parsed.error.issues.map((issue): InputFault => {
       return { property: issue.path.map(String).join("."), reason: issue.message };
@@ -67,7 +43,9 @@ export function checkProviderConfig(news: WireMap, olds: WireMap | undefined): C
 function checkWithoutCluster(news: WireMap, olds: WireMap | undefined): CheckedInputs {
   const rest = Object.fromEntries(Object.entries(news).filter(([key]) => key !== "cluster"));
   const { inputs, faults } = checkProviderConfig(rest, olds);
-  const before = z.object({ name: z.string() }).safeParse(opened(olds?.["cluster"] ?? null)).data;
+  const before = z
+    .object({ name: z.string() })
+    .safeParse(decodeConfigValue(olds?.["cluster"] ?? null)).data;
   if (before === undefined) return { inputs, faults };
   const reason =
     "is missing in the site file, but VMs have a role and the stack has the cluster " +
@@ -79,7 +57,7 @@ function checkWithoutCluster(news: WireMap, olds: WireMap | undefined): CheckedI
 const hostsSchema = z.record(z.string(), z.record(z.string(), z.unknown()));
 
 function hostsOf({ hosts }: WireMap): z.infer<typeof hostsSchema> | undefined {
-  return hosts === undefined ? undefined : hostsSchema.safeParse(opened(hosts)).data;
+  return hosts === undefined ? undefined : hostsSchema.safeParse(decodeConfigValue(hosts)).data;
 }
 
 /** They change no resource. Older states lack the first two, and the last goes after a move. */
@@ -92,7 +70,7 @@ const compared = (key: string, value: unknown): unknown =>
 export function diffProviderConfig(olds: WireMap, news: WireMap): PathChanges {
   const structured = (map: WireMap): WireMap => {
     const hosts = hostsOf(map);
-    const cluster = opened(map["cluster"] ?? null);
+    const cluster = decodeConfigValue(map["cluster"] ?? null);
     return {
       ...map,
       ...(hosts && { hosts: JSON.stringify(hosts, compared) }),

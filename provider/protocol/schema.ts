@@ -1,9 +1,10 @@
 /** The package schema that GetSchema answers, made from the resources' own zod schemas. Pure. */
 import { z } from "zod";
+import { PULUMI_PACKAGE_NAME } from "../../contract/names";
 import { providerConfigSchema } from "../../contract/resources/config";
 import { SECRET_CONFIG_KEYS } from "../../contract/resources/secrets";
 import type { ResourceHandler } from "../lifecycle/resource";
-import { PULUMI_PACKAGE_NAME, RESOURCES_BY_TOKEN } from "../resources";
+import { RESOURCES_BY_TOKEN } from "../resources";
 
 /** The part of zod's JSON Schema that Pulumi's schema language supports. */
 const node = z.looseObject({

@@ -10,7 +10,7 @@ import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
 import { parseUrn } from "../../base/urn";
 import { addStackToErrorAdvice } from "./advisedError";
 import { proxyKubeDryRun, protectManagedFields } from "./askCluster";
-import { checkProviderConfig, diffProviderConfig, parseProviderConfig } from "./configuration";
+import { checkProviderConfig, diffProviderConfig } from "./configuration";
 import { readConfirmation } from "../../base/confirmation";
 import { withItems } from "../../base/diff";
 import type { PropertyChangeKind, PathChanges } from "../../base/diff";
@@ -32,6 +32,7 @@ import type { WireMap } from "../../base/wire";
 import { DATA_SURVEY_ENV } from "../../contract/notices";
 import { sendDataSurvey } from "../../observation/data";
 import { adviseThroughEngine } from "../../base/adviceFile";
+import { parseProviderConfig } from "../../base/parseConfig";
 
 type Handler<Request, Response> = (request: Request) => Response | Promise<Response>;
 

@@ -1,4 +1,5 @@
 /** The resources by token. The provider dispatches all calls by this table. */
+import { PULUMI_PACKAGE_NAME } from "../../contract/names";
 import { withPulumiLifecycle } from "../lifecycle/lifecycle";
 import type { ResourceHandler } from "../lifecycle/resource";
 import { k0sClusterResource } from "./k0sCluster";
@@ -17,8 +18,6 @@ import { nixClosureResource } from "./nixClosure";
 import { nixosSystemResource } from "./nixosSystem";
 import { withVolumeRetention, volumeRetentionResource } from "./retention";
 import { volumeResource } from "./volume";
-
-export const PULUMI_PACKAGE_NAME = "microvm";
 
 const ALL = [
   withPulumiLifecycle(hypervisorResource),

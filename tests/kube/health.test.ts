@@ -1,8 +1,8 @@
 /** Troubles of the real Flux: what a preview, `up` and `status` say, and their remedies. */
+import { parseProviderConfig } from "../../base/parseConfig";
 import { tabulateStack } from "../../operations/status/findings/observedStack";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
 import { StackHosts } from "../../operations/stack/stackHosts";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { soakTest } from "../selection";
 import { MANIFESTS, PASSWORD, startPlatform } from "./gitops/platform";
 import type { Platform, Site } from "./gitops/platform";

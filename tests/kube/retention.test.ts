@@ -2,6 +2,7 @@
 import { X509Certificate } from "node:crypto";
 import { errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
+import { parseProviderConfig } from "../../base/parseConfig";
 import { purgeReleasedVolume } from "../../operations/erase/purge";
 import { exitCodeForError } from "../../operations/terminal/errors";
 import type { Terminal } from "../../operations/terminal/terminal";
@@ -13,7 +14,6 @@ import { helmMerge } from "../../gitops/tree/json";
 import { adoptVolumeDirectory } from "../../operations/backups/volumes/adoption";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { withVolumeRetention, volumeRetentionResource } from "../../provider/resources/retention";
 import { eraseReleasedVolume, findErasableVolume } from "../../operations/erase/releasedVolume";
 import { reattachVolume } from "../../operations/backups/volumes/reattach";

@@ -1,8 +1,8 @@
 /** What `status` and a preview say of a host that has lost its data, or returns with old VMs. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
+import { parseProviderConfig } from "../../base/parseConfig";
 import { observeStack } from "../../operations/status/observe";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { statusOf } from "../unit/operations/status/statusOf";
 import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
 

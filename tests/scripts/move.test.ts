@@ -1,7 +1,7 @@
 /** The move of a VM, with the real resources and scripts. moveKills.test.ts interrupts it. */
 import * as fs from "node:fs";
+import { parseProviderConfig } from "../../base/parseConfig";
 import { StackHosts } from "../../operations/stack/stackHosts";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { findDiskShortages } from "../../provider/resources/hypervisor/capacity";
 import { parseTarSize } from "../../provider/resources/move/cargo";
 import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv1, hv2 } from "./movedVm";

@@ -2,9 +2,9 @@
  * A stack as the engine drives it: programs, a state, passes. Runs the real resources in process.
  */
 import { HostPool } from "../../provider/lifecycle/pool";
-import { parseProviderConfig } from "../../provider/protocol/configuration";
 import { InitFailed, errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
+import { parseProviderConfig } from "../../base/parseConfig";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { ResourceHandler, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES_BY_TOKEN } from "../../provider/resources";

@@ -13,6 +13,7 @@ import {
 import type { BackupSchedule } from "../../../clients/k8up/objects";
 import { ifNotFound } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
+import { podApiPath } from "../../../clients/kube/podPaths";
 import {
   listVolumeClaims,
   patchObject,
@@ -26,7 +27,6 @@ import {
   hasPodEnded,
   listK8upPods,
   listWarningEvents,
-  podApiPath,
   readPodLog,
   readPodProgress,
 } from "./pods";

@@ -9,8 +9,9 @@ import {
 } from "../../../clients/k8up/dailyCheck";
 import type { BackupCheckResult } from "../../../clients/k8up/dailyCheck";
 import type { KubeObject } from "../../../clients/kube/objectClient";
+import { podsApiPath } from "../../../clients/kube/podPaths";
 import { ownCommand } from "../../../contract/commands";
-import { explainResticPod, hasPodEnded, podsApiPath, readPodProgress } from "./pods";
+import { explainResticPod, hasPodEnded, readPodProgress } from "./pods";
 import type { ClaimWork } from "./pods";
 
 const DOING = "checking the backups";

@@ -5,6 +5,7 @@ import { goneHostRemedy } from "../../../base/remedies";
 import { K8UP_JOB } from "../../../clients/k8up/objects";
 import { isConditionTrue, statusConditions } from "../../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
+import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   allowsNode,
   listPersistentVolumes,
@@ -13,7 +14,6 @@ import {
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../../contract/claimBackups";
-import { podsApiPath } from "./pods";
 
 const podSpec = z.looseObject({
   nodeName: z.string().optional(),

@@ -9,6 +9,7 @@ import type {
   KubeRequestSender,
   KubeRestClient,
 } from "../../../clients/kube/objectClient";
+import { podsApiPath, podApiPath } from "../../../clients/kube/podPaths";
 import { mainCauseOfPod } from "../../../clients/readiness/reasons";
 import { fromJson } from "../../../contract/json";
 
@@ -20,14 +21,6 @@ export interface ClaimWork {
   /** How long a pod may wait for its node, its volume and its image. */
   podStartMs: number;
 }
-
-export const podsApiPath = (namespace: string): string => `/api/v1/namespaces/${namespace}/pods`;
-
-export const podApiPath = ({
-  metadata,
-}: {
-  metadata: { namespace: string; name: string };
-}): string => `${podsApiPath(metadata.namespace)}/${metadata.name}`;
 
 /** The pods of K8up, and ours. */
 export const listK8upPods = (objects: KubeRestClient, namespace: string): Promise<KubeObject[]> =>

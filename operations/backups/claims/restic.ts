@@ -13,20 +13,14 @@ import { readClaimRecords, resticSnapshotList } from "../../../clients/k8up/rece
 import type { ClaimSnapshot } from "../../../clients/k8up/receipts";
 import { ApiFailure, isApiOutage, isConflict } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
+import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import { placeOnAnyNode } from "./placement";
 import type { ResticPlacement } from "./placement";
-import {
-  explainResticPod,
-  hasPodEnded,
-  listK8upPods,
-  podApiPath,
-  podsApiPath,
-  readPodProgress,
-} from "./pods";
+import { explainResticPod, hasPodEnded, listK8upPods, readPodProgress } from "./pods";
 import type { ClaimWork } from "./pods";
 import { buildResticPod } from "./settings";
 import type { ResticAccess, ResticPod } from "./settings";

@@ -16,6 +16,7 @@ import { sha256 } from "../../../base/hash";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { K8UP_BACKUP } from "../../../clients/k8up/objects";
 import { ApiFailure } from "../../../clients/kube/failure";
+import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   PV_API,
   claimsApiPath,
@@ -35,13 +36,12 @@ import {
   RESTORING_CLAIM,
 } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { setRetainPolicy } from "../../../provider/resources/retention/retain";
+import { setRetainPolicy } from "../../../clients/kube/retain";
 import { reattachVolume } from "../volumes/reattach";
 import type { PodUsingPvc, ReattachResult } from "../volumes/reattach";
 import { findAppOfClaim, placeRestoringPod } from "./placement";
 import { markClaimAccepted } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
-import { podsApiPath } from "./pods";
 import type { ClaimWork } from "./pods";
 import { restoreWithRestic } from "./restic";
 import type { RestoreLosses } from "./restic";

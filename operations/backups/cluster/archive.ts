@@ -15,7 +15,7 @@ import { parsePersistentVolumeList } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
-import type { BackupOrigin } from "../../../provider/resources/k0sCluster/restore";
+import type { BackupOrigin } from "../../../provider/commands/restore";
 import { CliError, EXIT, errorText } from "../../terminal/errors";
 import { installRemedy } from "../../terminal/programs";
 

@@ -27,7 +27,7 @@ import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/v
 import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { setRetainPolicy } from "../../../provider/resources/retention/retain";
+import { setRetainPolicy } from "../../../clients/kube/retain";
 import { observeVolumeData } from "../../../observation/apps";
 import { findStrayDirectories, requireOneDirectory } from "../../../observation/directories";
 import { pvsNamed } from "../../stack/releasedVolumes";

@@ -40,7 +40,7 @@ import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/v
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
-import { setRetainPolicy } from "../../../provider/resources/retention/retain";
+import { setRetainPolicy } from "../../../clients/kube/retain";
 import {
   PV_REATTACHING,
   REPLACED_BY,

@@ -2,6 +2,7 @@
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { isConflict } from "../../../clients/kube/failure";
+import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import {
   claimsApiPath,
   getPvc,
@@ -12,8 +13,7 @@ import {
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { fromJson } from "../../../contract/json";
-import { setRetainPolicy } from "../../../provider/resources/retention/retain";
-import { podApiPath, podsApiPath } from "../../backups/claims/pods";
+import { setRetainPolicy } from "../../../clients/kube/retain";
 import type { ClaimWork } from "../../backups/claims/pods";
 import { savedClaimSchema, toSavedClaim } from "../../backups/volumes/savedClaim";
 

@@ -6,7 +6,7 @@ import { ownCommand } from "../../../contract/commands";
 import { HOST_CHECK_NAMES } from "../../../contract/names";
 import type { HostPool } from "../../../provider/lifecycle/pool";
 import type { HypervisorModel, SiteModel } from "../../../site/model";
-import { runHostCheck } from "../../stack/hostChecks";
+import { runHostCheck } from "../../../provider/commands/hostChecks";
 import { hostsConfig } from "../../stack/site";
 import { withHostPool } from "../../stack/stackHosts";
 import { errorText } from "../../terminal/errors";

@@ -1,11 +1,12 @@
 /** Compares the memory and disk space that all stacks require on a host with what it has. Pure. */
+import { describeStack } from "../../../base/urn";
 import type { FileSystemFact, HostFacts } from "../../../clients/host/facts/hostFacts";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { sum } from "../../../contract/collections";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { fileSystemOfPath } from "../shared/fileSystems";
-import { claimHolderText, describeStack } from "./reservations";
+import { claimHolderText } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 

@@ -6,12 +6,11 @@ import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ProviderError } from "../../../base/errors";
 import { checkOwnership } from "../../../base/ownership";
 import { RECORD_VERSION, parseRecord } from "../../../base/record";
-import { parseUrn, urnStackPrefix } from "../../../base/urn";
+import { parseUrn, urnStackPrefix, describeStack } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../lifecycle/resource";
 import { hostClaimText, sharedClaimName } from "./hostRecords";
 import { erasureScopeOfTenancy, listStack, notACopyError } from "./stackObjects";
-import { describeStack } from "./reservations";
 
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
 export function checkCopyOf({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {

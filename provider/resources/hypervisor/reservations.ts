@@ -1,6 +1,6 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
 import { addressConflicts, wantedVmAddresses } from "../../../base/addresses";
-import { parseUrn } from "../../../base/urn";
+import { describeStack } from "../../../base/urn";
 import { rangeText } from "../../../contract/loadBalancer";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -63,12 +63,6 @@ export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFact
     const isFree = vm.freesMemory === true && isVmDown(found) && found?.autostart !== true;
     return isFree ? { ...vm, memoryMiB: 0 } : vm;
   });
-}
-
-/** The stack of a URN, for messages. */
-export function describeStack(urn: string): string {
-  const { stack, project } = parseUrn(urn);
-  return project === "" ? urn : `stack ${stack} of project ${project}`;
 }
 
 /** The stack of a claim for messages, with the holder and the expiry of a copy. */

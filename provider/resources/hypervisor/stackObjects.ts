@@ -12,6 +12,7 @@
 import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseRecord } from "../../../base/record";
+import { describeStack } from "../../../base/urn";
 import { retry } from "../../../base/wait";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownVms } from "../../../observation/stackRecords";
@@ -20,7 +21,6 @@ import { retryWhileLate } from "../shared/slots";
 import { recordUrnPrefix } from "../vm/rename";
 import { runVmStopScript } from "../vm/start";
 import { copyLeaseText, ownSharedClaim, sharedClaimName } from "./hostRecords";
-import { describeStack } from "./reservations";
 
 const ERASE_SECONDS = 3600;
 /** Operations of a killed `up` can still create VMs. */

@@ -23,7 +23,6 @@ import { awaitedControllers, getsOurUnit, reportClusterPlan, pendingK0sUpgrades 
 import type { K0sUpgrade } from "./plan";
 import { LOST, NO_DATA, observeCluster, k0sClusterState, kubeconfigVerdict } from "./observed";
 import { previewCreateOrResume } from "./keptData";
-import { finishClusterRestore } from "./restore";
 import {
   RESTORE_INTERRUPTED,
   HOST_NOT_CONTACTED,
@@ -64,6 +63,7 @@ import { describeRemovedApis, removedApisInUse } from "./health";
 import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages } from "../member/outages";
 import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
+import { finishClusterRestore } from "./endRestore";
 
 /** Makes a new kubeconfig only if the recorded one is no longer usable. */
 async function withKubeconfig(

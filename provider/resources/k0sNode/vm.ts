@@ -12,9 +12,10 @@ import { moveVm } from "../move/steps";
 import { activate } from "../vm/activation";
 import { decideVmEffect } from "../vm/decision";
 import { importedVmInputs, restartInputs, memberVmInputs } from "../vm/memberVm";
-import { MOVING_STATUS, microVmState } from "../vm/state";
+import { microVmState } from "../vm/state";
 import type { VmSpec, State as VmState } from "../vm/state";
 import type { Inputs } from "../../../contract/resources/k0sNode";
+import { MOVING_STATUS } from "../../../contract/resources/vm";
 import { requireRunnerOnHost } from "../vm/refusals";
 
 export interface FoundMemberVm {

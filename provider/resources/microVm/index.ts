@@ -1,5 +1,5 @@
 /** `MicroVm`: a VM in the layout of microvm.nix. Installs it, and starts, stops or restarts it. */
-import { VM_INPUTS_WITHOUT_DIFF } from "../../../contract/resources/vm";
+import { VM_INPUTS_WITHOUT_DIFF, MOVING_STATUS } from "../../../contract/resources/vm";
 import { declaration, inputs, outputs } from "../../../contract/resources/microVm";
 import { parseRecord } from "../../../base/record";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
@@ -15,7 +15,7 @@ import { activate } from "../vm/activation";
 import { hasOtherGuestHostKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { runVmStopScript } from "../vm/start";
-import { MOVING_STATUS, RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
+import { RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
 import type { VmSpec, State } from "../vm/state";
 import { mustReconnectTap, decideVmEffect, explainVmChange, planVmChange } from "../vm/decision";
 import { requireRecords } from "../../../observation/stackRecords";

@@ -9,10 +9,11 @@ import { findVmPlace, inputsAtPlace, isMovePending, movedFromOutput } from "../m
 import { isOnOtherHost, refuseUnstatedMove } from "../move/place";
 import { refuseRepeatedMove } from "../move/refusals";
 import { endBegunMove, moveVm } from "../move/steps";
-import { MOVING_STATUS, microVmState } from "../vm/state";
+import { microVmState } from "../vm/state";
 import type { State, VmSpec } from "../vm/state";
 import { ProviderError } from "../../../base/errors";
 import { requireSshForwarding } from "../../../clients/host/guest";
+import { MOVING_STATUS } from "../../../contract/resources/vm";
 import { isJoinedMemberVm } from "./member";
 
 type Definition = ResourceDefinition<VmSpec, State>;

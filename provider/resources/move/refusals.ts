@@ -28,7 +28,7 @@ import {
   volumesToMove,
 } from "./cargo";
 import type { MovedVolume } from "./cargo";
-import { listOutdatedImages } from "./outdated";
+import { listOutdatedImages } from "../../../observation/outdatedImages";
 
 const refusal = (vm: string, why: string, remedy: string): ProviderError =>
   new ProviderError("checks", `${vm} cannot move: ${why}`, remedy);

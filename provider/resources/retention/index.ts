@@ -12,8 +12,16 @@ import { UNKNOWN_VALUE } from "../../../base/wire";
 import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { ifClusterAnswers } from "../member/drainCheck";
-import { KEY, pvClaimNames, coverageOf, readCoverage, retainVolumes, unboundIn } from "./retain";
-import type { Coverage } from "./retain";
+import {
+  pvClaimNames,
+  coverageOf,
+  readCoverage,
+  retainVolumes,
+  unboundIn,
+} from "../../../clients/kube/retain";
+import type { Coverage } from "../../../clients/kube/retain";
+
+const KEY = "cluster.retainVolumes";
 
 const MOST = 20;
 

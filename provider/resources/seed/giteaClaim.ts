@@ -25,7 +25,7 @@ import {
 } from "../../../clients/kube/volumes";
 import type { KubePvc } from "../../../clients/kube/volumes";
 import type { Context } from "../../lifecycle/resource";
-import { setRetainPolicy } from "../retention/retain";
+import { setRetainPolicy } from "../../../clients/kube/retain";
 
 const PAUSE_MS = 500;
 

@@ -10,8 +10,9 @@ import type { VmEffect, LiveSwitchBlocker, VmState } from "../../../contract/cha
 import type { KindName } from "../../../contract/changes/kinds";
 import { printable } from "../../../base/printable";
 import { shortList } from "../../../contract/plural";
+import { MOVING_STATUS } from "../../../contract/resources/vm";
 import { formatHardwareValue } from "../../../contract/sizes";
-import { MOVING_STATUS, RENAMING_STATUS } from "./state";
+import { RENAMING_STATUS } from "./state";
 import type { VmSpec, State } from "./state";
 import { requiredTapChange } from "./tap";
 

@@ -25,9 +25,6 @@ export type VmSpec = Declared & {
 /** A rename: the VM must stop, move, and start under its new name. */
 export const RENAMING_STATUS = "renaming";
 
-/** A move to another host must be made, finished or undone: resources/move. */
-export const MOVING_STATUS = "moving";
-
 /** The name that the VM has on its host, which may still be the former one. */
 export function vmNameOnHost(facts: HostFacts, wanted: VmSpec, owner: Owner): string {
   return recordKeyOnHost(facts, "vms", wanted.name, wanted.renamedFrom, owner);

@@ -10,6 +10,7 @@ import { adviseOnMissingBackups } from "../../../operations/status/claimsText";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../clients/k8up/health";
 import { K8UP_API, parseK8upRun } from "../../../clients/k8up/objects";
+import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import { getPvc, pvcApiPath } from "../../../clients/kube/volumes";
 import { withoutCommandMarks } from "../../../contract/commands";
 import { helmMerge } from "../../../contract/json";
@@ -17,12 +18,7 @@ import type { JsonMap } from "../../../contract/json";
 import { checkout } from "../../../lab/paths";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
 import { selectBackupSchedules } from "../../../operations/backups/claims/backup";
-import {
-  listK8upPods,
-  podApiPath,
-  podsApiPath,
-  readPodProgress,
-} from "../../../operations/backups/claims/pods";
+import { listK8upPods, readPodProgress } from "../../../operations/backups/claims/pods";
 import { run } from "../../../support/command";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { BUCKET, backups, expectClaims } from "./harness";

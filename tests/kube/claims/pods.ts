@@ -13,9 +13,9 @@ import { createInterface } from "node:readline";
 import { z } from "zod";
 import { pause } from "../../../base/wait";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
+import { podApiPath } from "../../../clients/kube/podPaths";
 import { getPvc } from "../../../clients/kube/volumes";
 import { THRIFTY_GO, testIdentity } from "../../../lab/kubernetes/apiServer";
-import { podApiPath } from "../../../operations/backups/claims/pods";
 import type { Storage } from "../storage";
 
 const many = <T extends z.ZodType>(item: T) => z.array(item).default([]);

@@ -7,7 +7,7 @@ import type { RealFlux } from "../../../lab/realFlux/controllers";
 import { FluxTree } from "../../../lab/realFlux/tree";
 import { reattachVolume } from "../../../operations/backups/volumes/reattach";
 import { readRetention } from "../../../operations/stack/releasedVolumes";
-import { retainVolumes } from "../../../provider/resources/retention/retain";
+import { retainVolumes } from "../../../clients/kube/retain";
 import { stepsUpTo } from "../../sample";
 import { accidentsIn } from "../accidents";
 import type { Accident } from "../accidents";

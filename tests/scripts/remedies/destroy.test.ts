@@ -1,5 +1,6 @@
 /** `destroy` and `purge` with the real scripts. The stack of site.ts takes the place of Pulumi. */
 import * as fs from "node:fs";
+import { parseProviderConfig } from "../../../base/parseConfig";
 import { urnPrefixForStack } from "../../../base/urn";
 import { destroyCommand } from "../../../operations/erase/destroy";
 import { purgeCommand } from "../../../operations/erase/purge";
@@ -11,7 +12,6 @@ import type { StackState } from "../../../operations/stack/state";
 import type { Terminal } from "../../../operations/terminal/terminal";
 import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
 import { StackHosts } from "../../../operations/stack/stackHosts";
-import { parseProviderConfig } from "../../../provider/protocol/configuration";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";

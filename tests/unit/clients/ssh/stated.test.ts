@@ -2,12 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import { providerHostsJson } from "../../../../components/providerInputs";
 import { checkout } from "../../../../lab/paths";
-import {
-  diffProviderConfig,
-  parseProviderConfig,
-} from "../../../../provider/protocol/configuration";
+import { diffProviderConfig } from "../../../../provider/protocol/configuration";
 import { parseSite } from "../../../siteFiles";
 
 function configWith(ssh: object): { hosts: string } {

@@ -3,13 +3,13 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import { purgeCommand } from "../../../../operations/erase/purge";
 import { eraseVmData } from "../../../../operations/erase/vmData";
 import { siteFile } from "../../../../operations/stack/site";
 import { withStackHosts } from "../../../../operations/stack/state";
 import type { Terminal } from "../../../../operations/terminal/terminal";
 import { StackHosts } from "../../../../operations/stack/stackHosts";
-import { parseProviderConfig } from "../../../../provider/protocol/configuration";
 
 jest.mock("../../../../operations/erase/vmData", () => ({ eraseVmData: jest.fn() }));
 jest.mock("../../../../operations/stack/site", () => ({

@@ -9,7 +9,7 @@ import { findMachineByName, resolveMachineAccess } from "../../../../operations/
 import type { VmInventory } from "../../../../operations/stack/machines";
 import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
 import { requireHostConfig } from "../../../../base/configSchema";
-import { parseProviderConfig } from "../../../../provider/protocol/configuration";
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import { plainLabSite } from "../../../siteFiles";
 import { parseCommandLine } from "../../cli/commandLine";
 import { place, run, useStandIns } from "../../cli/standIns";

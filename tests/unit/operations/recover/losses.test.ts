@@ -5,7 +5,8 @@ import {
   requireReplaceableCluster,
 } from "../../../../operations/recover/losses";
 import type { RecordedSite, SiteSurvey } from "../../../../operations/recover/losses";
-import type { SurveyedHost, SurveyedMember } from "../../../../operations/recover/cluster/survey";
+import type { SurveyedHost } from "../../../../operations/recover/cluster/survey";
+import type { SurveyedMember } from "../../../../provider/commands/recover";
 
 const controller = (name: string, more: Partial<SurveyedMember>): SurveyedMember => ({
   name,

@@ -1,4 +1,5 @@
 /** Services in `status`, in the report of a preview, and in the table of losses. */
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import { buildClusterLayout } from "../../../../operations/stack/hostLoss/layout";
 import { assessHostLosses, worsenedHostLosses } from "../../../../operations/stack/hostLoss/losses";
 import { renderPlanOverview } from "../../../../operations/plan/report/overview";
@@ -11,7 +12,6 @@ import { ClusterClient } from "../../../../clients/k0s/access";
 import { withoutCommandMarks } from "../../../../contract/commands";
 import { poolOf } from "../../../../contract/loadBalancer";
 import { StackHosts } from "../../../../operations/stack/stackHosts";
-import { parseProviderConfig } from "../../../../provider/protocol/configuration";
 import type { ResourceStatus } from "../../../../operations/stack/stackObserver";
 import { ANNOUNCED, listIn, serviceObject } from "../../../serviceObjects";
 import type { Lists } from "../../../serviceObjects";

@@ -5,8 +5,8 @@ import { tabulateStack } from "../../../../operations/status/findings/observedSt
 import { clusterIdentityInState } from "../../../../operations/stack/cluster";
 import { parseStackExport } from "../../../../operations/stack/state";
 import type { StackState } from "../../../../operations/stack/state";
-import { parseProviderConfig } from "../../../../provider/protocol/configuration";
 import { makeOwnershipRecord } from "../../../../base/ownership";
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import type { Orphan } from "../../../../operations/stack/orphans";
 import type { ResourceStatus } from "../../../../operations/stack/stackObserver";
 import { StackHosts } from "../../../../operations/stack/stackHosts";

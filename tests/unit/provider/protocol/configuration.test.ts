@@ -1,9 +1,9 @@
 /** The check of the provider's configuration, for a site with roles and without `cluster`. */
+import { parseProviderConfig } from "../../../../base/parseConfig";
 import { providerArgs } from "../../../../components/site";
 import {
   checkProviderConfig,
   diffProviderConfig,
-  parseProviderConfig,
 } from "../../../../provider/protocol/configuration";
 import type { WireMap } from "../../../../base/wire";
 import { parseSite } from "../../../siteFiles";

@@ -13,10 +13,7 @@ import { exitCodeForError } from "../../../../../operations/terminal/errors";
 import { confirmByTypingName } from "../../../../../operations/terminal/question";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
 import type { Terminal } from "../../../../../operations/terminal/terminal";
-import {
-  planClusterRestore,
-  restoreCluster,
-} from "../../../../../provider/resources/k0sCluster/restore";
+import { planClusterRestore, restoreCluster } from "../../../../../provider/commands/restore";
 import { newLockHolder } from "../../../../../provider/rollout/lockHolder";
 import { contextOf, lockAnswering } from "../../../provider/context";
 import { identity } from "../../../clients/kube/apiServer";
@@ -26,7 +23,7 @@ jest.mock("../../../../../operations/terminal/question", () => ({
   confirmByTypingName: jest.fn(),
 }));
 jest.mock("../../../../../operations/stack/cluster", () => ({ withStackCluster: jest.fn() }));
-jest.mock("../../../../../provider/resources/k0sCluster/restore", () => ({
+jest.mock("../../../../../provider/commands/restore", () => ({
   planClusterRestore: jest.fn(),
   restoreCluster: jest.fn(),
 }));

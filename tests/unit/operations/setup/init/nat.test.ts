@@ -19,7 +19,7 @@ import {
 import { parseSiteWithWarnings } from "../../../../../site/load";
 import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { hostLinks, vmHostWants } from "../../../../../components/vmInputs";
-import { runHostCheck } from "../../../../../operations/stack/hostChecks";
+import { runHostCheck } from "../../../../../provider/commands/hostChecks";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { read } from "../../../../documents";
 import type { NewHost } from "../../../../../operations/setup/init/hosts";

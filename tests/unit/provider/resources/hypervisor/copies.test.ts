@@ -1,11 +1,11 @@
 /** What the claims of copies and of lasting stacks mean for each other. */
 import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { parseProviderConfig } from "../../../../../base/parseConfig";
 import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
 import { copyLeaseLabel } from "../../../../../components/lifetime";
 import { inputs } from "../../../../../contract/resources/hypervisor";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { parseProviderConfig } from "../../../../../provider/protocol/configuration";
 import { findMemoryShortage } from "../../../../../provider/resources/hypervisor/capacity";
 import { refuseCopyBlockingStack } from "../../../../../provider/resources/hypervisor/copies";
 import { sharedClaimName } from "../../../../../provider/resources/hypervisor/hostRecords";

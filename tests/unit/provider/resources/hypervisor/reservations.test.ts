@@ -1,6 +1,7 @@
 /** The wants of several stacks on a host: capacity, conflicts, and the record. */
 import type { HostFacts, DiskImageFact } from "../../../../../clients/host/facts/hostFacts";
 import { makeOwnershipRecord } from "../../../../../base/ownership";
+import { describeStack } from "../../../../../base/urn";
 import {
   unclaimedDiskMiB,
   findDiskShortages,
@@ -18,7 +19,6 @@ import {
 } from "../../../../../provider/resources/hypervisor/hostRecords";
 import {
   findClaimConflicts,
-  describeStack,
   withCurrentImagePaths,
 } from "../../../../../provider/resources/hypervisor/reservations";
 import { vmReservationSchema } from "../../../../../contract/resources/vm";

@@ -1,22 +1,34 @@
-/** `destroy --erase` and `purge --erase`: the erasure of onDestroy.ts, without the engine. */
+/**
+ * Erases data without the engine: that of a stack as onDestroy.ts does, that of a temporary
+ * cluster, and the VMs and volumes that no state has.
+ */
 import { ProviderError } from "../../base/errors";
 import { stackOwnership } from "../../base/ownership";
+import type { WireMap } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { pulumiProjectCommand } from "../../contract/commands";
+import { NO_IMAGE_IDENTITY } from "../../contract/confirmation";
 import { inputs } from "../../contract/resources/hypervisor";
 import { requireMachineId } from "../../observation/machineId";
+import type { OutdatedImage } from "../../observation/outdatedImages";
 import { ownVms } from "../../observation/stackRecords";
-import { refuseIfClosed } from "../../provider/lifecycle/closedHosts";
-import type { Context } from "../../provider/lifecycle/resource";
-import { recordedOnDestroy } from "../../provider/resources/hypervisor/hostRecords";
-import { destroyScope } from "../../provider/resources/hypervisor/onDestroy";
+import { refuseIfClosed } from "../lifecycle/closedHosts";
+import type { Context } from "../lifecycle/resource";
+import { RESOURCES_BY_TOKEN } from "../resources";
+import { recordedOnDestroy } from "../resources/hypervisor/hostRecords";
+import { destroyScope } from "../resources/hypervisor/onDestroy";
 import {
   erasureScopeOfTenancy,
   eraseStackData,
   listStack,
-} from "../../provider/resources/hypervisor/stackObjects";
-import type { ErasePaths, Scope } from "../../provider/resources/hypervisor/stackObjects";
-import type { StackResource } from "./stack";
+  objectsOn,
+} from "../resources/hypervisor/stackObjects";
+import type { ErasePaths, Scope, StackObjects } from "../resources/hypervisor/stackObjects";
+import type { ResourceInState } from "./recorded";
+
+export { eraseCopy, notACopyError } from "../resources/hypervisor/stackObjects";
+export type { StackObjects } from "../resources/hypervisor/stackObjects";
+export { mayBeClusterMember } from "../resources/microVm/leavingMember";
 
 export interface HostData {
   host: string;
@@ -38,7 +50,7 @@ export interface DestroyRequest {
 export async function findStackData(
   context: Context,
   host: string,
-  recorded: StackResource | undefined,
+  recorded: ResourceInState | undefined,
   { erase, clusters, spared }: DestroyRequest,
 ): Promise<HostData> {
   const facts = await readOpen(context, host);
@@ -98,6 +110,27 @@ export async function eraseHostData(context: Context, data: HostData): Promise<s
   return (await listStack(context, host, scope)).kept;
 }
 
+/** What these hosts have of the stack of `context.urn`. Throws if one must not be contacted. */
+export async function findStackObjects(
+  context: Context,
+  hosts: readonly string[],
+): Promise<StackObjects[]> {
+  for (const host of hosts) refuseIfClosed(context, { host }, "read");
+  const found = await Promise.all(hosts.map((host) => objectsOn(context, host)));
+  return found.filter((one) => one !== undefined);
+}
+
+/** Deletes a VM or a volume as the engine would, although no state has it. */
+export async function removeUnrecorded(
+  context: Context,
+  token: string,
+  recorded: WireMap,
+): Promise<void> {
+  const handler = RESOURCES_BY_TOKEN.get(token);
+  if (handler === undefined) throw new Error(`no resource ${token}`);
+  await handler.remove(context, recorded, {});
+}
+
 /** The context has only the stack, and not the URN of its `Hypervisor`. */
 function hasTenancy(context: Context, { records }: HostFacts): boolean {
   return [...records].some(
@@ -119,4 +152,20 @@ function requireReleased(context: Context, host: string, facts: HostFacts): void
     `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
       "If it does, run up, and repeat this command.",
   );
+}
+
+/** Deletes the image, if it is still as in `facts`. `context.urn` must be that of its record. */
+export async function purgeOutdatedImage(
+  context: Context,
+  host: string,
+  { machineId, identities }: HostFacts,
+  { name, path }: OutdatedImage,
+): Promise<void> {
+  const listed = identities?.get(path)?.idle ?? NO_IMAGE_IDENTITY;
+  await context.pool.get(host).operate(context, {
+    script: "move-purge",
+    machineId,
+    parameters: { key: name, image: path, listed },
+    seconds: context.workSeconds,
+  });
 }

@@ -1,24 +1,24 @@
 /** When a backup is made by itself; which one may be restored, where, and beside which others. */
 import { Readable } from "node:stream";
-import { refuseRestoreWithQuorum } from "../../../../../operations/backups/cluster/restore";
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import { K0sGuest } from "../../../../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../base/errors";
-import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
-import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { localConfigSchema } from "../../../../../base/configSchema";
+import { refuseRestoreWithQuorum } from "../../../../operations/backups/cluster/restore";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
+import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../base/errors";
+import type { K0sFacts } from "../../../../clients/host/facts/k0sFacts";
+import { HostPool } from "../../../../provider/lifecycle/pool";
+import { localConfigSchema } from "../../../../base/configSchema";
 import {
-  finishClusterRestore,
   buildRestorePlan,
   planClusterRestore,
   refuseForeignBackup,
   restoreCluster,
-} from "../../../../../provider/resources/k0sCluster/restore";
-import type { Controller } from "../../../../../provider/resources/k0sCluster/restore";
-import { isResumableK0sStop } from "../../../../../provider/resources/member/data";
-import { isK0sUpgradePending } from "../../../../../provider/resources/member/upgradeBackup";
-import { contextOf } from "../../context";
-import { EMPTY, RUNNING, address, view } from "./clusterViews";
+} from "../../../../provider/commands/restore";
+import type { Controller } from "../../../../provider/commands/restore";
+import { finishClusterRestore } from "../../../../provider/resources/k0sCluster/endRestore";
+import { isResumableK0sStop } from "../../../../provider/resources/member/data";
+import { isK0sUpgradePending } from "../../../../provider/resources/member/upgradeBackup";
+import { contextOf } from "../context";
+import { EMPTY, RUNNING, address, view } from "../resources/k0sCluster/clusterViews";
 
 afterEach(() => jest.restoreAllMocks());
 

@@ -1,6 +1,6 @@
 /** Gives the volumes of claims the reclaim policy Retain. */
-import { ifNotFound } from "../../../clients/kube/failure";
-import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { ifNotFound } from "./failure";
+import type { ObjectApi } from "./objectClient";
 import {
   FORMER_RECLAIM_LABEL,
   pvcTitle,
@@ -11,10 +11,8 @@ import {
   listPersistentVolumes,
   patchObject,
   pvApiPath,
-} from "../../../clients/kube/volumes";
-import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
-
-export const KEY = "cluster.retainVolumes";
+} from "./volumes";
+import type { KubePvc, PersistentVolume } from "./volumes";
 
 export interface Coverage {
   /** The volumes that would be erased with their claim. */

@@ -1,8 +1,11 @@
-/** Runs the checks of a hypervisor without the engine, for `doctor` and `recover`. */
+/** The checks and the capacity of a hypervisor, for `doctor`, `recover` and `status`. */
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { HostCheck } from "../../contract/names";
-import { CHECK, checkLinksBeforeSwitch } from "../../provider/resources/hypervisor/checks";
-import type { HostFinding, HostNeeds } from "../../provider/resources/hypervisor/checks";
+import { CHECK, checkLinksBeforeSwitch } from "../resources/hypervisor/checks";
+import type { HostFinding, HostNeeds } from "../resources/hypervisor/checks";
+
+export { collectHostDemand, freeHostCapacity } from "../resources/hypervisor/demand";
+export type { FreeHostCapacity } from "../resources/hypervisor/demand";
 
 /** The checks whose result does not depend on the site's system. */
 const EARLY: Partial<typeof CHECK> = {

@@ -4,20 +4,22 @@
  * aside, and the next `up` joins them again. Each step can be repeated. See docs/design.md#backups.
  */
 import type { Readable } from "node:stream";
-import { ownCommand } from "../../../contract/commands";
-import { isController, isWorker } from "../../../contract/names";
-import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
-import type { ClusterConfig, ClusterMember } from "../../../contract/resources/config";
-import type { ControllerToRestore } from "../../../clients/k0s/k0sGuest";
-import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
-import { ProviderError, asError, hasReason, errorText } from "../../../base/errors";
-import { FORGOTTEN_HOST_REMEDY, LOST_CLUSTER_REMEDY } from "../../../base/remedies";
-import { contactGuest, guestOf } from "../../../observation/guests";
-import type { GuestContactResult, GuestLocation } from "../../../observation/guests";
-import type { Context } from "../../lifecycle/resource";
-import { retryWhileLate } from "../shared/slots";
-import { RESTORE_REASON } from "../member/data";
-import type { ControllerState } from "../member/view";
+import { ownCommand } from "../../contract/commands";
+import { isController } from "../../contract/names";
+import type { ClusterConfig } from "../../contract/resources/config";
+import type { ControllerToRestore } from "../../clients/k0s/k0sGuest";
+import { ProviderError, asError, hasReason } from "../../base/errors";
+import { FORGOTTEN_HOST_REMEDY, LOST_CLUSTER_REMEDY } from "../../base/remedies";
+import { contactGuest, guestOf } from "../../observation/guests";
+import type { GuestContactResult, GuestLocation } from "../../observation/guests";
+import type { Context } from "../lifecycle/resource";
+import {
+  kubeletsBeside,
+  namedMembers,
+  restartKubeletsAndEndRestore,
+} from "../resources/k0sCluster/endRestore";
+import { retryWhileLate } from "../resources/shared/slots";
+import { RESTORE_REASON } from "../resources/member/data";
 
 /** The cluster and the controller that a backup comes from. */
 export interface BackupOrigin {
@@ -54,7 +56,7 @@ export async function planClusterRestore(
 ): Promise<ClusterRestorePlan> {
   const { config } = context.pool.cluster();
   refuseForeignBackup(config, origin, recordedCa);
-  const controllers = placesOf(config).filter(({ role }) => isController(role));
+  const controllers = namedMembers(config).filter(({ role }) => isController(role));
   const seen = await Promise.all(
     controllers.map(async (place): Promise<Controller> => ({
       ...place,
@@ -177,13 +179,6 @@ function refuseUnseen({ name, absence, error, isForgotten }: Controller, isTarge
   );
 }
 
-function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestLocation[] {
-  return placesOf(config).filter((one) => isWorker(one.role) && one.name !== name);
-}
-
-const placesOf = ({ members }: ClusterConfig): (ClusterMember & { name: string })[] =>
-  Object.entries(members).map(([name, member]) => ({ name, ...member }));
-
 /**
  * Restores the backup. Returns the members whose kubelet could not be restarted, with the reason.
  * Throws `unconfirmed` if a controller has more to lose than the plan says.
@@ -214,7 +209,7 @@ export async function restoreCluster(
   // another cluster. The guest first retains all volumes: scripts/guests/k0s-retain.sh.
   await guest.join(context, { token: "", cluster: config.name });
   await guest.retireToken(context);
-  return restartAndEnd(context, target, kubelets);
+  return restartKubeletsAndEndRestore(context, target, kubelets);
 }
 
 /**
@@ -258,73 +253,12 @@ function listed(
   };
 }
 
-/**
- * Does the remaining steps of an interrupted restore. `resumed`: the controllers that run again.
- */
-export async function finishClusterRestore(
-  context: Context,
-  resumed: readonly ControllerState[],
-): Promise<void> {
-  const restored = resumed.find(({ k0s }) => k0s?.isRestored === true);
-  if (restored === undefined) return;
-  const kubelets = kubeletsBeside(context.pool.cluster().config, restored);
-  for (const [name, why] of await restartAndEnd(context, restored, kubelets)) {
-    const text = `restart ${name}, since the cluster was restored: ${why}`;
-    context.log.warning(context.urn, text);
-  }
-}
-
 /** Waits until the stream has data. Rejects if it fails before. */
 function begun(stream: Readable): Promise<Readable> {
   return new Promise((resolve, reject) => {
     stream.once("readable", () => resolve(stream));
     stream.once("error", reject);
   });
-}
-
-/**
- * Restarts the kubelets before it ends the restore. If this is interrupted, the next `up` repeats
- * it.
- */
-async function restartAndEnd(
-  context: Context,
-  target: GuestLocation,
-  kubelets: readonly GuestLocation[],
-): Promise<Map<string, string>> {
-  const { endpoint = target.address } = context.pool.cluster().config;
-  const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
-  const guest = guestOf(context, target);
-  await retryWhileLate(context, () => guest.endRestore(context));
-  return failed;
-}
-
-/**
- * Restarts kubelets and containers. They have seen newer objects than the restored API has, and
- * would wait for still newer ones. `server`: the URL of the API, because the controllers that a
- * kubelet knows may be gone.
- */
-async function restartAll(
-  context: Context,
-  members: readonly GuestLocation[],
-  server: string,
-): Promise<Map<string, string>> {
-  context.status("restarting the kubelets");
-  const failed = new Map<string, string>();
-  await Promise.all(
-    members.map(async (one) => {
-      const { host } = one;
-      if (isHostForgotten(context, { host })) return;
-      try {
-        refuseIfClosed(context, { host }, "restarted");
-        const guest = guestOf(context, one);
-        await retryWhileLate(context, () => guest.restart(context, server));
-      } catch (error) {
-        if (context.signal.aborted) throw error;
-        failed.set(one.name, errorText(error));
-      }
-    }),
-  );
-  return failed;
 }
 
 const hostNamesOf = ({ members }: ClusterConfig): string[] =>

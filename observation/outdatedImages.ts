@@ -1,8 +1,6 @@
 /** The images that a VM had left on a host, and that its move back there has set aside. */
-import { parseRecord } from "../../../base/record";
-import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { NO_IMAGE_IDENTITY } from "../../../contract/confirmation";
-import type { Context } from "../../lifecycle/resource";
+import { parseRecord } from "../base/record";
+import type { HostFacts } from "../clients/host/facts/hostFacts";
 
 export interface OutdatedImage {
   /** `VM.VOLUME-TIME` */
@@ -28,21 +26,5 @@ export function listOutdatedImages({
     return sizeBytes === undefined
       ? []
       : { name: `${volume}-${time}`, volume, urn, path, sizeBytes };
-  });
-}
-
-/** Deletes the image, if it is still as in `facts`. `context.urn` must be that of its record. */
-export async function purgeOutdatedImage(
-  context: Context,
-  host: string,
-  { machineId, identities }: HostFacts,
-  { name, path }: OutdatedImage,
-): Promise<void> {
-  const listed = identities?.get(path)?.idle ?? NO_IMAGE_IDENTITY;
-  await context.pool.get(host).operate(context, {
-    script: "move-purge",
-    machineId,
-    parameters: { key: name, image: path, listed },
-    seconds: context.workSeconds,
   });
 }

@@ -1,0 +1,79 @@
+/** The last steps of commands/restore.ts. If a restore is interrupted, the next `up` does them. */
+import { errorText } from "../../../base/errors";
+import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
+import { isWorker } from "../../../contract/names";
+import type { ClusterConfig, ClusterMember } from "../../../contract/resources/config";
+import { guestOf } from "../../../observation/guests";
+import type { GuestLocation } from "../../../observation/guests";
+import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
+import type { Context } from "../../lifecycle/resource";
+import type { ControllerState } from "../member/view";
+import { retryWhileLate } from "../shared/slots";
+
+export function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestLocation[] {
+  return namedMembers(config).filter((one) => isWorker(one.role) && one.name !== name);
+}
+
+export const namedMembers = ({ members }: ClusterConfig): (ClusterMember & { name: string })[] =>
+  Object.entries(members).map(([name, member]) => ({ name, ...member }));
+
+/**
+ * Does the remaining steps of an interrupted restore. `resumed`: the controllers that run again.
+ */
+export async function finishClusterRestore(
+  context: Context,
+  resumed: readonly ControllerState[],
+): Promise<void> {
+  const restored = resumed.find(({ k0s }) => k0s?.isRestored === true);
+  if (restored === undefined) return;
+  const kubelets = kubeletsBeside(context.pool.cluster().config, restored);
+  for (const [name, why] of await restartKubeletsAndEndRestore(context, restored, kubelets)) {
+    const text = `restart ${name}, since the cluster was restored: ${why}`;
+    context.log.warning(context.urn, text);
+  }
+}
+
+/**
+ * Restarts the kubelets before it ends the restore. If this is interrupted, the next `up` repeats
+ * it.
+ */
+export async function restartKubeletsAndEndRestore(
+  context: Context,
+  target: GuestLocation,
+  kubelets: readonly GuestLocation[],
+): Promise<Map<string, string>> {
+  const { endpoint = target.address } = context.pool.cluster().config;
+  const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
+  const guest = guestOf(context, target);
+  await retryWhileLate(context, () => guest.endRestore(context));
+  return failed;
+}
+
+/**
+ * Restarts kubelets and containers. They have seen newer objects than the restored API has, and
+ * would wait for still newer ones. `server`: the URL of the API, because the controllers that a
+ * kubelet knows may be gone.
+ */
+async function restartAll(
+  context: Context,
+  members: readonly GuestLocation[],
+  server: string,
+): Promise<Map<string, string>> {
+  context.status("restarting the kubelets");
+  const failed = new Map<string, string>();
+  await Promise.all(
+    members.map(async (one) => {
+      const { host } = one;
+      if (isHostForgotten(context, { host })) return;
+      try {
+        refuseIfClosed(context, { host }, "restarted");
+        const guest = guestOf(context, one);
+        await retryWhileLate(context, () => guest.restart(context, server));
+      } catch (error) {
+        if (context.signal.aborted) throw error;
+        failed.set(one.name, errorText(error));
+      }
+    }),
+  );
+  return failed;
+}
