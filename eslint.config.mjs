@@ -205,6 +205,7 @@ export default tseslint.config(
     .flat()
     .map((folder) => layer(folder, folder)),
   ...RESOURCES.map(resource),
+  boundary(["clients/**/*.ts"], up(...OUTSIDE, ...CONNECTED)),
   ...CLIENTS.flat().map(client),
   ...[
     ["evaluation", "gitops"],

@@ -13,12 +13,12 @@ const MARGIN_SECONDS = 120;
 export interface HostDrainActions {
   members: string[];
   /** Why the cluster cannot work without this host. */
-  refusals(): string[];
+  refusals: () => string[];
   /** Whether the API stays available without this host. */
-  describeQuorum(): string;
+  describeQuorum: () => string;
   /** This and `undrain` return the names of the members that they have changed. */
-  drain(): Promise<string[]>;
-  undrain(): Promise<string[]>;
+  drain: () => Promise<string[]>;
+  undrain: () => Promise<string[]>;
 }
 
 /** Undefined if no member of a cluster runs on the host. */
