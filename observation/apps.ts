@@ -1,21 +1,29 @@
 /** Reads the apps of a cluster and their data, for `status`, `drift` and `up`. */
-import { collectFailedReads } from "../base/partialReads";
-import type { FailedRead } from "../base/partialReads";
+import { NOT_NEEDED, asRead, asUnread, knownValue, recordGaps, takeReading } from "../base/reading";
+import type { Reading, UnreadPart } from "../base/reading";
 import { within } from "../base/wait";
 import { isOnRbd, locateClaims } from "../clients/apps/claims";
 import type { ClaimStatus } from "../clients/apps/claims";
 import type { VolumeDirectory } from "../clients/apps/directories";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../clients/apps/localData";
 import type { VolumeData, WorkerDisks } from "../clients/apps/localData";
+import {
+  APP_LISTS,
+  CLUSTER_WIDE_LISTS,
+  findTerminatingClaims,
+  findTerminatingObjects,
+} from "../clients/apps/terminating";
+import type { TerminatingClaim, TerminatingObject } from "../clients/apps/terminating";
 import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
 import type { UnreadyWorkload } from "../clients/apps/unready";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { observeDailyCheck } from "../clients/k8up/dailyCheck";
 import type { DailyCheck } from "../clients/k8up/dailyCheck";
-import { observeClaimBackups } from "../clients/k8up/health";
+import { listUnscheduledClaims, observeClaimBackups } from "../clients/k8up/health";
 import type { ClaimBackups } from "../clients/k8up/health";
 import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
+import { withSharedLists } from "../clients/kube/sharedLists";
 import {
   mountedClaims,
   isVolumeReleased,
@@ -23,95 +31,145 @@ import {
   pvcTitle,
 } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
+import type { ClusterMember } from "../contract/resources/config";
 import type { ReadContext } from "./connections";
+import { findMendedMembers } from "./mendedMembers";
 import { openWorkerDisks } from "./workerDisks";
 import { findStrayDirectories } from "./directories";
 import { pendingMemberMoves } from "./guests";
 
 export interface AppsStatus {
-  unready: UnreadyWorkload[];
+  unready: Reading<UnreadyWorkload[]>;
   /** Those that have a volume. */
-  claims: ClaimStatus[];
-  /** Absent if no namespace has a schedule of K8up. */
-  backups?: ClaimBackups;
-  /** Absent if the cluster has none of the jobs of `claims add-backups`. */
-  dailyCheck?: DailyCheck;
-  /** The released volumes whose data is gone. Absent if there are none. */
-  lostVolumes?: string[];
-  /** The directories that no volume refers to. Absent if there are none. */
-  strayDirectories?: VolumeDirectory[];
-  /** Why one of the two lists is unknown. Absent if both were read. */
-  unread?: string;
-  /** Present with `unread` if no read was tried, because there is no API to ask. */
-  isSkipped?: true;
-  /** Absent if there are none. The other fields have all that could be read. */
-  failedReads?: FailedRead[];
+  claims: Reading<ClaimStatus[]>;
+  terminatingClaims: Reading<TerminatingClaim[]>;
+  /** One reading for each other kind. */
+  terminating: Reading<TerminatingObject[]>[];
+  /** Undefined if no namespace has a schedule of K8up. */
+  backups: Reading<ClaimBackups | undefined>;
+  /** The claims that need backups, in a namespace without a schedule. */
+  unscheduled: Reading<string[]>;
+  /** Undefined if the cluster has none of the jobs of `backup setup`. */
+  dailyCheck: Reading<DailyCheck | undefined>;
+  /** The members that the check has found down, and that are no longer. */
+  mendedMembers: Reading<string[]>;
+  /** The released volumes whose data is gone. */
+  lostVolumes: Reading<string[]>;
+  /** The directories that no volume refers to. */
+  strayDirectories: Reading<VolumeDirectory[]>;
+  /** The parts without which the other fields were read. */
+  gaps: UnreadPart[];
 }
 
-export const appsNotRead = (unread: string): AppsStatus => ({
-  unready: [],
-  claims: [],
-  unread,
-  isSkipped: true,
+/** For a cluster whose API is not asked. */
+export const unreadApps = (unread: UnreadPart): AppsStatus => ({
+  unready: unread,
+  claims: unread,
+  terminatingClaims: unread,
+  terminating: [unread],
+  backups: unread,
+  unscheduled: unread,
+  dailyCheck: unread,
+  mendedMembers: unread,
+  lostVolumes: unread,
+  strayDirectories: unread,
+  gaps: [],
 });
 
 /**
- * - `all`: also the workloads, and the copies of Ceph.
+ * - `all`: also the workloads, their pods, the objects of Flux, and the copies of Ceph.
  * - `claims`: only their data and their backups.
  * - `suspects`: the same, but it logs in to a worker only for a claim whose pod cannot start.
  */
 export type AppsDepth = "all" | "claims" | "suspects";
 
-/** The number of requests does not grow with the cluster. A failed one hides no other result. */
+/**
+ * The number of requests does not grow with the cluster. A failed one hides no other result.
+ * `now`: the time by the clocks of the site.
+ */
 export async function readAppsStatus(
   context: ReadContext,
   depth: AppsDepth = "all",
+  now = Date.now(),
 ): Promise<AppsStatus> {
   const { pool } = context;
   const limits = within(context, ANSWER_SECONDS);
-  const objects = pool.cluster().objects(limits);
-  const failedReads: FailedRead[] = [];
-  const tryRead = collectFailedReads(failedReads);
+  const objects = withSharedLists(pool.cluster().objects(limits));
+  const gaps: UnreadPart[] = [];
+  const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
   const hasLostHost = pool.names().some((host) => pool.closed(host) === "forgotten");
   const listing =
     depth === "all" || hasLostHost
-      ? tryRead("the workloads", listAllWorkloads(objects))
-      : undefined;
+      ? takeReading("the workloads", listAllWorkloads(objects))
+      : Promise.resolve(NOT_NEEDED);
 
-  const readUnready = async (): Promise<UnreadyWorkload[] | undefined> => {
-    if (depth !== "all") return [];
+  const readUnready = async (): Promise<AppsStatus["unready"]> => {
     const workloads = await listing;
-    return workloads && findUnreadyWorkloads(objects, workloads);
+    if (!workloads.isRead) return workloads;
+    if (depth !== "all") return NOT_NEEDED;
+    return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
   const readClaims = async (): Promise<ClaimStatus[]> => {
-    const { nodes } = await pool.cluster().observe(limits);
-    const disks = noteSilentWorkers(await openDisksWhereTheyAre(context, nodes), failedReads);
+    const disks = await openWatchedDisks(context, gaps);
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
-    return locateClaims(objects, { ...disks, suspects, workloads: await listing }, tryRead);
+    const workloads = knownValue(await listing);
+    return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
   };
-  const [unready, claims, backups, dailyCheck] = await Promise.all([
-    tryRead("the pods", readUnready()),
-    tryRead("the claims", readClaims()),
-    tryRead("the backups of claims", observeClaimBackups(objects, Date.now(), tryRead)),
-    tryRead("the check of the backups", observeDailyCheck(objects)),
+  const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
+  const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });
+
+  const [unready, claims, terminatingClaims, backups, unscheduled, dailyCheck, ...terminating] =
+    await Promise.all([
+      readUnready(),
+      takeReading("the claims", readClaims()),
+      takeReading("the claims", findTerminatingClaims(objects, listPods, now)),
+      takeReading("the backups of claims", observeClaimBackups(objects, now, tryRead)),
+      takeReading("the backups of claims", listUnscheduledClaims(objects)),
+      takeReading("the check of the backups", observeDailyCheck(objects)),
+      ...lists.map(([kind, path]) =>
+        takeReading(`the kind ${kind}`, findTerminatingObjects(objects, kind, path, now)),
+      ),
+    ]);
+  const known = knownValue(backups);
+  const mayReattach = Object.values(known?.claims ?? {}).some(({ hasReleased }) => hasReleased);
+  const [lostVolumes, mendedMembers] = await Promise.all([
+    depth === "all" || mayReattach
+      ? takeReading("the released volumes", findLostReleasedVolumes(context, objects, known, gaps))
+      : NOT_NEEDED,
+    readMendedMembers(context, objects, knownValue(dailyCheck), now),
   ]);
-  const mayReattach = Object.values(backups?.claims ?? {}).some(({ hasReleased }) => hasReleased);
-  const lostVolumes =
-    claims && (depth === "all" || mayReattach)
-      ? await tryRead("the released volumes", findLostReleasedVolumes(context, backups))
-      : undefined;
-  const unread = unready && claims ? undefined : failedReads[0]?.reason;
   return {
-    unready: unready ?? [],
-    claims: claims ?? [],
-    ...(backups && { backups }),
-    ...(dailyCheck && { dailyCheck }),
-    ...(lostVolumes?.length && { lostVolumes }),
-    ...(unread !== undefined && { unread }),
-    ...(failedReads.length > 0 && { failedReads }),
+    unready,
+    claims,
+    terminatingClaims,
+    terminating,
+    backups,
+    unscheduled,
+    dailyCheck,
+    mendedMembers,
+    lostVolumes,
+    strayDirectories: NOT_NEEDED,
+    gaps,
   };
+}
+
+async function readMendedMembers(
+  context: ReadContext,
+  objects: ObjectApi,
+  check: DailyCheck | undefined,
+  now: number,
+): Promise<Reading<string[]>> {
+  const names = check?.result?.faults.flatMap(({ member }) => member ?? []) ?? [];
+  if (names.length === 0) return NOT_NEEDED;
+  const cluster = context.pool.cluster();
+  const { members } = cluster.config;
+  const closed = (host: string) => context.pool.closed(host);
+  const mended = cluster
+    .observe(within(context, ANSWER_SECONDS))
+    .then((state) => findMendedMembers(objects, { ...state, members, closed }, names, now));
+  return takeReading("the members", mended);
 }
 
 /** Adds the directories without a volume. That takes one script on each member. */
@@ -119,33 +177,31 @@ export async function withStrayDirectories(
   context: ReadContext,
   apps: AppsStatus,
 ): Promise<AppsStatus> {
-  const failedReads = [...(apps.failedReads ?? [])];
-  const search = await collectFailedReads(failedReads)(
+  const search = await takeReading(
     "the claims",
     findStrayDirectories(within(context, ANSWER_SECONDS), "quick"),
   );
-  // A member that does not answer has a finding of its own.
-  for (const { vm, failure: reason } of search?.unread ?? []) {
-    if (reason !== undefined) failedReads.push({ part: `the disks of ${vm}`, reason, vm });
-  }
-  return {
-    ...apps,
-    ...(search?.directories.length && { strayDirectories: search.directories }),
-    ...(failedReads.length > 0 && { failedReads }),
-  };
+  if (!search.isRead) return { ...apps, strayDirectories: search };
+  const { members } = context.pool.cluster().config;
+  const gaps = search.value.unread
+    .filter(({ vm, failure }) => failure !== undefined || shouldAnswer(context, members[vm]))
+    .map(({ vm, failure = describeSilence(vm) }) =>
+      asUnread({ part: `the disks of ${vm}`, reason: failure, vm }),
+    );
+  const strayDirectories = asRead(search.value.directories);
+  return { ...apps, strayDirectories, gaps: [...apps.gaps, ...gaps] };
 }
 
 /** Also takes `hasReleased` from the claims that have only such volumes. */
 async function findLostReleasedVolumes(
   context: ReadContext,
+  objects: ObjectApi,
   backups: ClaimBackups | undefined,
+  gaps: UnreadPart[],
 ): Promise<string[]> {
-  const cluster = context.pool.cluster();
-  const limits = within(context, ANSWER_SECONDS);
-  const released = (await listPersistentVolumes(cluster.objects(limits))).filter(isVolumeReleased);
+  const released = (await listPersistentVolumes(objects)).filter(isVolumeReleased);
   if (released.length === 0) return [];
-  const disks = await openDisksWhereTheyAre(context, (await cluster.observe(limits)).nodes);
-  const data = await observeLocalData(released, disks);
+  const data = await observeLocalData(released, await openWatchedDisks(context, gaps));
   const isLost = (volume: PersistentVolume): boolean => data.get(volume)?.data === "gone";
   const usable = released.filter((one) => !isLost(one)).map(({ spec }) => pvcTitle(spec.claimRef));
   for (const [claim, backup] of Object.entries(backups?.claims ?? {})) {
@@ -163,16 +219,22 @@ async function listAwaitedClaims(objects: ObjectApi): Promise<Set<string>> {
   return new Set(claims);
 }
 
-/** A worker that should run and does not answer may have lost data, so that is a failed read. */
-function noteSilentWorkers(disks: WorkerDisks, failedReads: FailedRead[]): WorkerDisks {
+const shouldAnswer = ({ pool }: ReadContext, member: ClusterMember | undefined): boolean =>
+  member !== undefined && member.running !== false && pool.closed(member.host) === undefined;
+
+const describeSilence = (vm: string): string =>
+  `${vm} does not answer over SSH, or cannot read its disk`;
+
+/** A worker that should run and does not answer may have lost data, so it is added to `gaps`. */
+async function openWatchedDisks(context: ReadContext, gaps: UnreadPart[]): Promise<WorkerDisks> {
+  const { nodes } = await context.pool.cluster().observe(within(context, ANSWER_SECONDS));
+  const disks = await openDisksWhereTheyAre(context, nodes);
   return {
     ...disks,
     async findPaths(vm, member, paths) {
       const found = await disks.findPaths(vm, member, paths);
-      const shouldAnswer = member.running !== false && disks.closed(member.host) === undefined;
-      if (shouldAnswer && paths.some((path) => !found.has(path))) {
-        const reason = `${vm} does not answer over SSH, or cannot read its disk`;
-        failedReads.push({ part: `the claims on ${vm}`, reason, vm });
+      if (shouldAnswer(context, member) && paths.some((path) => !found.has(path))) {
+        gaps.push(asUnread({ part: `the claims on ${vm}`, reason: describeSilence(vm), vm }));
       }
       return found;
     },

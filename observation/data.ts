@@ -3,8 +3,8 @@
  * the backups and the claims. The last lines of `up` need that. An `up` without changes must not
  * log in again, so its preview takes the survey over the connections of the refresh.
  */
-import { collectFailedReads } from "../base/partialReads";
-import type { FailedRead } from "../base/partialReads";
+import { takeReading } from "../base/reading";
+import type { UnreadPart } from "../base/reading";
 import { parseUrn } from "../base/urn";
 import type { WireMap } from "../base/wire";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
@@ -38,7 +38,7 @@ export interface DataSurvey {
   clusterBackups?: ClusterBackupsSeen;
   apps?: AppsStatus;
   /** Present in place of the others if the survey has failed. */
-  failedReads?: FailedRead[];
+  gaps?: UnreadPart[];
 }
 
 export function listImageFileSystems(
@@ -63,8 +63,7 @@ export async function observeClusterBackups(
   return { backups, unread: Object.fromEntries(unread) };
 }
 
-/** The part of the survey that belongs to a resource. Only hosts and the cluster have one. */
-export async function surveyResourceData(
+async function surveyResourceData(
   context: ReadContext,
   type: string,
   { host }: WireMap,
@@ -86,18 +85,24 @@ export async function surveyResourceData(
   return { apps, ...(clusterBackups && { clusterBackups }) };
 }
 
+/** The part of the survey that belongs to a resource. Only hosts and the cluster have one. */
+export async function takeDataSurvey(
+  context: ReadContext,
+  type: string,
+  inputs: WireMap,
+  depth: AppsDepth,
+): Promise<DataSurvey | undefined> {
+  const part = `${type} ${parseUrn(context.urn).name}`;
+  const survey = await takeReading(part, surveyResourceData(context, type, inputs, depth));
+  return survey.isRead ? survey.value : { gaps: [survey] };
+}
+
 /** Sends that part to the CLI. A failure goes there too, and does not fail the refresh. */
 export async function sendDataSurvey(
   context: ReadContext,
   type: string,
   inputs: WireMap,
 ): Promise<void> {
-  const failedReads: FailedRead[] = [];
-  const tryRead = collectFailedReads(failedReads);
-  const found = await tryRead(
-    `${type} ${parseUrn(context.urn).name}`,
-    surveyResourceData(context, type, inputs, "suspects"),
-  );
-  const survey = failedReads.length > 0 ? { failedReads } : found;
+  const survey = await takeDataSurvey(context, type, inputs, "suspects");
   if (survey !== undefined) context.log.notice({ kind: "survey", urn: context.urn, survey });
 }

@@ -1,5 +1,5 @@
 /** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
-import { requireRead } from "../../base/partialReads";
+import { requireRead } from "../../base/reading";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";

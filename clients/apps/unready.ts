@@ -6,7 +6,7 @@ import { ONE_PAGE, isConditionTrue, parseKubeObject } from "../kube/objectClient
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { labelRequirement, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
-import { lacksReadyPods, whyWorkloadNotReady } from "../readiness/workloads";
+import { hasNoReadyPod, lacksReadyPods, whyWorkloadNotReady } from "../readiness/workloads";
 import { readSubstitutionMask } from "./secretValues";
 
 const KINDS = ["Deployment", "StatefulSet", "DaemonSet"];
@@ -19,6 +19,8 @@ export interface UnreadyWorkload {
   state: string;
   /** What Kubernetes reports of one of its pods. Empty if it reports nothing. */
   cause: string;
+  /** Present if none of its pods is ready. A Job is never down: its pods come and go. */
+  isDown?: true;
 }
 
 /** Lists the workloads of all namespaces, with one request for each kind. */
@@ -40,10 +42,12 @@ export async function findUnreadyWorkloads(
   all: readonly KubeObject[],
   isWatched: (object: KubeObject) => boolean = () => true,
 ): Promise<UnreadyWorkload[]> {
-  const pods = (await objects.list("/api/v1/pods", ONE_PAGE)).filter(isWaiting);
+  const allPods = await objects.list("/api/v1/pods", ONE_PAGE);
+  const pods = allPods.filter(isWaiting);
+  const ready = allPods.filter((pod) => isConditionTrue(pod, "Ready"));
   const suspects = [
     ...all.filter(isWatched).flatMap((object) => suspectWorkload(object, pods) ?? []),
-    ...suspectOtherOwners(pods.filter(isWatched), all),
+    ...suspectOtherOwners(pods.filter(isWatched), ready, all),
   ];
   if (suspects.length === 0) return [];
   const titles = suspects.map(({ title }) => title);
@@ -52,10 +56,11 @@ export async function findUnreadyWorkloads(
     readSubstitutionMask(objects, titles),
   ]);
   const warnings = events.map((event) => maskMessages(event, mask));
-  return suspects.map(({ title, state, subject, isPod }) => {
+  return suspects.map(({ title, state, subject, isPod, isDown }) => {
     const explain = isPod ? mainCauseOfPod : mainCauseOfObject;
     const cause = mask(explain(maskMessages(subject, mask), warnings));
-    return { workload: mask(title), namespace: mask(subject.metadata.namespace), state, cause };
+    const namespace = mask(subject.metadata.namespace);
+    return { workload: mask(title), namespace, state, cause, ...(isDown && { isDown }) };
   });
 }
 
@@ -65,6 +70,7 @@ interface Suspect {
   /** What has the cause: a waiting pod, or else the workload. */
   subject: KubeObject;
   isPod: boolean;
+  isDown: boolean;
 }
 
 function suspectWorkload(object: KubeObject, waiting: readonly KubeObject[]): Suspect | undefined {
@@ -74,28 +80,40 @@ function suspectWorkload(object: KubeObject, waiting: readonly KubeObject[]): Su
   // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
   if (pod === undefined && !lacksReadyPods(object)) return undefined;
   const title = kubeTitle({ ...object.metadata, kind: object.kind });
-  return { title, state, subject: pod ?? object, isPod: pod !== undefined };
+  const isDown = hasNoReadyPod(object);
+  return { title, state, subject: pod ?? object, isPod: pod !== undefined, isDown };
 }
 
 const withOwners = z.object({
   ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
 });
 
-/** Groups the pods that no workload selects by their owners. A pod without one stands alone. */
+/** A pod without an owner stands for itself. */
+function ownerTitle(pod: KubeObject): string {
+  const { namespace, name } = pod.metadata;
+  const [owner = { kind: "Pod", name }] = withOwners.parse(pod.metadata).ownerReferences;
+  return kubeTitle({ ...owner, namespace });
+}
+
+/** Their pods are no app: a task, or a static pod, for which its member has the finding. */
+const NEVER_DOWN = ["Job ", "Node "];
+
+/** Groups the pods that no workload selects by their owners. */
 function suspectOtherOwners(
   waiting: readonly KubeObject[],
+  ready: readonly KubeObject[],
   workloads: readonly KubeObject[],
 ): Suspect[] {
   const byOwner = new Map<string, KubeObject[]>();
   for (const pod of waiting) {
     if (parsePod(pod).isTerminating || workloads.some((one) => isPodOf(one, pod))) continue;
-    const { namespace, name } = pod.metadata;
-    const [owner = { kind: "Pod", name }] = withOwners.parse(pod.metadata).ownerReferences;
-    getOrCreate(byOwner, kubeTitle({ ...owner, namespace }), () => []).push(pod);
+    getOrCreate(byOwner, ownerTitle(pod), () => []).push(pod);
   }
+  const running = new Set(byOwner.size === 0 ? [] : ready.map(ownerTitle));
   return [...byOwner].flatMap(([title, pods]) => {
     const state = pods.length === 1 ? "1 pod is not ready" : `${pods.length} pods are not ready`;
-    return pods.slice(0, 1).map((subject) => ({ title, state, subject, isPod: true }));
+    const isDown = !running.has(title) && !NEVER_DOWN.some((kind) => title.startsWith(kind));
+    return pods.slice(0, 1).map((subject) => ({ title, state, subject, isPod: true, isDown }));
   });
 }
 

@@ -1,5 +1,5 @@
 /** Observes the backups of all claims, for `status`. */
-import { requireRead } from "../../base/partialReads";
+import { requireRead } from "../../base/reading";
 import { CLAIM_ACCEPTED, RESTORED_SNAPSHOT, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { getOrCreate } from "../../contract/collections";
 import { ONE_PAGE } from "../kube/objectClient";
@@ -162,6 +162,19 @@ export async function observeClaimBackups(
     restoring: [...new Set(restoring)],
     withFormerSnapshots: [...new Set(former.map(({ namespace }) => namespace))],
   };
+}
+
+/** The PVCs that have a volume and need backups, in a namespace without a schedule. */
+export async function listUnscheduledClaims(objects: ObjectApi): Promise<string[]> {
+  const [schedules, claims] = await Promise.all([
+    listBackupSchedules(objects),
+    listVolumeClaims(objects),
+  ]);
+  const scheduled = new Set(schedules.map(({ namespace }) => namespace));
+  return claims
+    .filter((claim) => claim.spec.volumeName !== "" && !needsNoBackup(claim))
+    .filter(({ metadata }) => !scheduled.has(metadata.namespace) && !metadata.deletionTimestamp)
+    .map(({ metadata }) => pvcTitle(metadata));
 }
 
 function isUnboundWithBackups(claim: KubePvc, listed: readonly ListedSnapshot[]): boolean {

@@ -68,6 +68,14 @@ export function lacksReadyPods(object: KubeObject): boolean {
   return counts === undefined || counts.ready < counts.wanted;
 }
 
+/** Whether it wants pods, and none is ready, of whatever version. Pure. */
+export function hasNoReadyPod(object: KubeObject): boolean {
+  const { spec, status } = workload.parse(object);
+  return object.kind === "DaemonSet"
+    ? status.numberReady === 0 && status.desiredNumberScheduled !== 0
+    : status.readyReplicas === 0 && spec.replicas > 0;
+}
+
 type PodCounts = Record<"wanted" | "ready" | "updated" | "all", number>;
 
 /** Undefined if the controller has not seen the last change. */

@@ -1,4 +1,5 @@
 /** `pulumi-microvm drift`: reports drift, and the faults that `status` finds, in an issue. */
+import { asUnread } from "../../base/reading";
 import { ownCommand } from "../../contract/commands";
 import { writeDriftIssue } from "../forge/driftIssue";
 import { openForge } from "../forge/environment";
@@ -63,7 +64,7 @@ async function observe(
   const state = await readRecordedState(terminal, flags).catch(errorText);
   if (state === undefined) return NOTHING_OBSERVED;
   if (typeof state === "string") {
-    return { ...NOTHING_OBSERVED, failedReads: [{ part: "the state", reason: state }] };
+    return { ...NOTHING_OBSERVED, gaps: [asUnread({ part: "the state", reason: state })] };
   }
   const stack = await terminal.during("looking at the hosts", () =>
     runInterruptibly((signal) => observeStack(withHostsLeftOut(state, leftOut), flags, signal)),

@@ -1,7 +1,5 @@
 /** The volumes that have outlived their claim: which there are, and which one a name means. */
-import { ProviderError, errorText } from "../../base/errors";
-import { within } from "../../base/wait";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
+import { ProviderError } from "../../base/errors";
 import { withKubeErrors } from "../../clients/kube/failure";
 import type { KubeRequestSender, ObjectApi } from "../../clients/kube/objectClient";
 import {
@@ -46,21 +44,14 @@ export interface RetentionStatus {
   uncovered: string[];
   /** Claims that have no volume yet. */
   unbound: string[];
-  /** Why the volumes could not be read. Absent if they were. */
-  unread?: string;
 }
 
-/**
- * Reads the retained volumes for `status`. Undefined if the API is stopped, or if a site without
- * `retainVolumes` has nothing to show.
- */
-export async function observeRetention(context: Context): Promise<RetentionStatus | undefined> {
-  if (isApiStopped(context)) return undefined;
-  const hasKey = context.pool.config.cluster?.retainVolumes === true;
-  const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-  const found = await readRetention(objects, hasKey).catch((error: unknown) => {
-    return { released: [], uncovered: [], unbound: [], unread: errorText(error) };
-  });
+/** For `status`. Undefined if a site without `retainVolumes` has nothing to show. */
+export async function observeRetention(
+  objects: ObjectApi,
+  hasKey: boolean,
+): Promise<RetentionStatus | undefined> {
+  const found = await readRetention(objects, hasKey);
   return hasKey || found.released.length > 0 ? found : undefined;
 }
 

@@ -37,11 +37,3 @@ export const withRevealedSecrets = (resources: readonly StackResource[]): StackR
     inputs: revealSecrets(one.inputs),
     outputs: revealSecrets(one.outputs),
   }));
-
-export const NOT_READ = "not read";
-
-/** What a command has found. An empty list always means that there is none. */
-export type Rows<T> = T[] | typeof NOT_READ;
-
-/** For a caller that draws no conclusion from a missing row. */
-export const knownRows = <T>(rows: Rows<T>): T[] => (rows === NOT_READ ? [] : rows);

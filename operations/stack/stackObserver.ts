@@ -2,12 +2,15 @@
 import type { ClosedHostReason } from "../../base/configSchema";
 import { InitFailed, ProviderError, errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
+import { asRead, asUnread, recordGaps, takeReading } from "../../base/reading";
+import type { Reading, UnreadPart } from "../../base/reading";
 import { within } from "../../base/wait";
 import type { WireMap } from "../../base/wire";
 import { readFlux } from "../../clients/flux/view";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { locateVm } from "../../clients/host/vmPlace";
+import type { ObjectApi } from "../../clients/kube/objectClient";
 import {
   hasBgp,
   hasMetalLb,
@@ -25,7 +28,7 @@ import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { hostHasStackRecords, lostRecordsError } from "../../observation/stackRecords";
-import { appsNotRead, readAppsStatus, withStrayDirectories } from "../../observation/apps";
+import { readAppsStatus, unreadApps, withStrayDirectories } from "../../observation/apps";
 import type { AppsStatus } from "../../observation/apps";
 import { listImageFileSystems } from "../../observation/data";
 import type { ImageFileSystem } from "../../observation/data";
@@ -40,8 +43,8 @@ import { hostOrphans } from "./orphans";
 import type { Orphan } from "./orphans";
 import { observeRetention } from "./releasedVolumes";
 import type { RetentionStatus } from "./releasedVolumes";
-import { NOT_READ, findResourceHost } from "./stack";
-import type { Rows, Stack, StackResource } from "./stack";
+import { findResourceHost } from "./stack";
+import type { Stack, StackResource } from "./stack";
 
 const READ_SECONDS = 120;
 
@@ -81,6 +84,10 @@ export interface HostStatus {
   loss?: FaultAndRemedy | undefined;
   /** It has the record of a recovery that runs, or was interrupted. */
   isInRecovery?: boolean;
+  /** By how much its clock is ahead of this machine's. Absent if it was not read. */
+  clockOffsetSeconds?: number;
+  /** What could not be read of a host that answers. */
+  gaps?: UnreadPart[];
 }
 
 export interface StackObservations {
@@ -95,18 +102,7 @@ export interface ServiceObservations {
   policies: L2AnnouncementPolicy[];
   hasBgp: boolean;
   hasMetalLb: boolean;
-  /** Why they could not be read. Empty if they were. */
-  unread: string;
 }
-
-export const NO_SERVICE_DATA: ServiceObservations = {
-  services: [],
-  pools: [],
-  policies: [],
-  hasBgp: false,
-  hasMetalLb: false,
-  unread: "",
-};
 
 /** Holds the connections to the hosts. Close it afterwards. */
 export class StackObserver {
@@ -169,65 +165,60 @@ export class StackObserver {
     );
   }
 
-  /** Reads the Services, unless the members already show that the API does not answer. */
-  async observeServices({ resources }: StackObservations): Promise<ServiceObservations> {
-    const ready = answeringMember(resources);
-    if (ready === undefined || isApiStopped(this)) return NO_SERVICE_DATA;
-    try {
-      const limits = within(this.context(ready.resource.urn), ANSWER_SECONDS);
-      const objects = this.pool.cluster().objects(limits);
-      const services = await listLoadBalancers(objects);
-      if (services.every(({ node }) => node !== undefined)) return { ...NO_SERVICE_DATA, services };
-      return {
-        services,
-        pools: await listCiliumIpPools(objects),
-        policies: await listPolicies(objects),
-        hasBgp: await hasBgp(objects),
-        hasMetalLb: await hasMetalLb(objects),
-        unread: "",
-      };
-    } catch (error) {
-      return { ...NO_SERVICE_DATA, unread: errorText(error) };
-    }
+  /** Undefined for a site without a cluster, like the results of the next methods. */
+  observeServices(found: StackObservations): Promise<Reading<ServiceObservations> | undefined> {
+    return this.readFromApi(found, "the Services", readServices);
   }
 
-  /** Like `observeServices`. Undefined if there is nothing to show. */
-  async observeVolumes({ resources }: StackObservations): Promise<RetentionStatus | undefined> {
-    const ready = answeringMember(resources);
-    return ready && observeRetention(this.context(ready.resource.urn));
+  observeVolumes(
+    found: StackObservations,
+  ): Promise<Reading<RetentionStatus | undefined> | undefined> {
+    const hasKey = this.state.config.cluster?.retainVolumes === true;
+    return this.readFromApi(found, "the retained volumes", (api) => observeRetention(api, hasKey));
   }
 
-  /** Reads the workloads and the claims. Undefined for a site without a cluster. */
-  async observeApps({ hosts, resources }: StackObservations): Promise<AppsStatus | undefined> {
-    if (!resources.some(({ resource }) => isResource(resource, "K0sCluster"))) {
-      // After a destroy or the loss of the state, the images still have the cluster and its claims.
-      const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
-      if (!hasImages || this.state.config.cluster === undefined) return undefined;
-      return appsNotRead("the cluster is not in the state");
-    }
-    if (isApiStopped(this)) return appsNotRead("the cluster is stopped");
-    const ready = answeringMember(resources);
-    if (ready === undefined) return appsNotRead("no member of the cluster is ready");
-    const context = this.context(ready.resource.urn);
-    return withStrayDirectories(context, await readAppsStatus(context));
+  /** Reads the workloads and the claims. `now`: the time by the clocks of the site. */
+  async observeApps(found: StackObservations, now: number): Promise<AppsStatus | undefined> {
+    const context = this.findApi(found);
+    if (context === undefined) return undefined;
+    if (!context.isRead) return unreadApps(context);
+    return withStrayDirectories(context.value, await readAppsStatus(context.value, "all", now));
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
-  async observeRevisions({ resources }: StackObservations): Promise<Rows<string> | undefined> {
-    const flux = resources.find(({ resource }) =>
+  async observeRevisions(found: StackObservations): Promise<Reading<string[]> | undefined> {
+    const hasFlux = found.resources.some(({ resource }) =>
       isResource(resource, "FluxHandOver", "FluxWatch"),
     );
-    if (flux === undefined) return undefined;
-    if (answeringMember(resources) === undefined || isApiStopped(this)) return NOT_READ;
-    const limits = within(this.context(flux.resource.urn), ANSWER_SECONDS);
-    try {
-      const view = await readFlux(this.pool.cluster().objects(limits), ["Kustomization"]);
-      const applied = [...view.values()].map(({ status }) => status.lastAppliedRevision);
-      return [...new Set(applied)].filter((revision) => revision !== "");
-    } catch {
-      // The resource has read the same objects, and reports why that fails.
-      return NOT_READ;
+    return hasFlux ? this.readFromApi(found, "the revisions of Flux", readRevisions) : undefined;
+  }
+
+  private async readFromApi<T>(
+    found: StackObservations,
+    part: string,
+    read: (objects: ObjectApi) => Promise<T>,
+  ): Promise<Reading<T> | undefined> {
+    const context = this.findApi(found);
+    if (context?.isRead !== true) return context;
+    const objects = this.pool.cluster().objects(within(context.value, ANSWER_SECONDS));
+    return takeReading(part, read(objects));
+  }
+
+  /** The context for requests, unless the members already show that the API does not answer. */
+  private findApi({ hosts, resources }: StackObservations): Reading<Context> | undefined {
+    const skip = (reason: string): UnreadPart =>
+      asUnread({ part: "the apps and their claims", reason, skipped: "no API" });
+    const ready = answeringMember(resources);
+    if (ready !== undefined && !isApiStopped(this)) return asRead(this.context(ready.resource.urn));
+    if (resources.some(({ resource }) => isResource(resource, "K0sCluster"))) {
+      return skip(
+        isApiStopped(this) ? "the cluster is stopped" : "no member of the cluster is ready",
+      );
     }
+    // After a destroy or the loss of the state, the images still have the cluster and its claims.
+    const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
+    if (!hasImages || this.state.config.cluster === undefined) return undefined;
+    return skip("the cluster is not in the state");
   }
 
   /** The identity of the image that goes with this volume. Undefined if it was not read. */
@@ -267,12 +258,14 @@ export class StackObserver {
       const room = wanted && freeHostCapacity(facts, wanted, this.state.prefix);
       const unknown = hostOrphans(host, facts, this.state);
       const { prefix, resources } = this.state;
-      const orphans = await withoutMovedVms(this.context(prefix), unknown, resources);
+      const { orphans, gaps } = await withoutMovedVms(this.context(prefix), unknown, resources);
       const disks = listImageFileSystems(host, facts);
       const error = this.findLoss(host, facts);
       const loss = error && { what: error.what, remedy: error.remedy ?? "" };
       const isInRecovery = hasRecoveryRecord(facts, prefix);
-      return { host, reason: "", remedy: "", orphans, room, disks, loss, isInRecovery };
+      const clockOffsetSeconds = facts.clockSeconds - facts.readAtSeconds;
+      const seen = { orphans, room, disks, loss, isInRecovery, clockOffsetSeconds, gaps };
+      return { host, reason: "", remedy: "", ...seen };
     } catch (error) {
       const isOurs = error instanceof ProviderError;
       const [reason, remedy] = isOurs ? [error.what, error.remedy ?? ""] : [errorText(error), ""];
@@ -344,6 +337,26 @@ export class StackObserver {
   }
 }
 
+async function readServices(objects: ObjectApi): Promise<ServiceObservations> {
+  const services = await listLoadBalancers(objects);
+  if (services.every(({ node }) => node !== undefined)) {
+    return { services, pools: [], policies: [], hasBgp: false, hasMetalLb: false };
+  }
+  return {
+    services,
+    pools: await listCiliumIpPools(objects),
+    policies: await listPolicies(objects),
+    hasBgp: await hasBgp(objects),
+    hasMetalLb: await hasMetalLb(objects),
+  };
+}
+
+async function readRevisions(objects: ObjectApi): Promise<string[]> {
+  const view = await readFlux(objects, ["Kustomization"]);
+  const applied = [...view.values()].map(({ status }) => status.lastAppliedRevision);
+  return [...new Set(applied)].filter((revision) => revision !== "");
+}
+
 const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus | undefined =>
   resources.find(
     ({ resource, observed, condition }) =>
@@ -353,21 +366,25 @@ const answeringMember = (resources: readonly ResourceStatus[]): ResourceStatus |
   );
 
 /** Drops what the state has on another host, unless the hosts confirm that it is there. */
-export async function withoutMovedVms(
+async function withoutMovedVms(
   context: Context,
   orphans: readonly Orphan[],
   resources: readonly StackResource[],
-): Promise<Orphan[]> {
+): Promise<{ orphans: Orphan[]; gaps: UnreadPart[] }> {
   const { pool } = context;
+  const gaps: UnreadPart[] = [];
+  const tryRead = recordGaps(gaps);
   const isLeftOver = async ({ host, name, urn, outdatedCopyOf }: Orphan): Promise<boolean> => {
     const recorded = resources.find((one) => one.urn === urn)?.inputs.host;
     if (typeof recorded !== "string" || outdatedCopyOf !== undefined) return true;
     if (pool.closed(recorded) !== undefined) return false;
     const [vm = ""] = name.split(".");
-    // A host that cannot be read has its own line in the report.
-    const place = await locateVm(pool, context, vm, recorded, [host]).catch(() => undefined);
+    const place = await tryRead(
+      `the place of ${vm}`,
+      locateVm(pool, context, vm, recorded, [host]),
+    );
     return place !== undefined && place.host !== host;
   };
   const verdicts = await Promise.all(orphans.map(isLeftOver));
-  return orphans.filter((_, index) => verdicts[index]);
+  return { orphans: orphans.filter((_, index) => verdicts[index]), gaps };
 }

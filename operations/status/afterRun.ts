@@ -1,8 +1,7 @@
 /** Observes what the last lines of `up` need: the data of the stack, and the faults that remain. */
-import { collectFailedReads } from "../../base/partialReads";
-import type { FailedRead } from "../../base/partialReads";
+import { asUnread } from "../../base/reading";
 import type { Notice } from "../../contract/notices";
-import { surveyResourceData } from "../../observation/data";
+import { takeDataSurvey } from "../../observation/data";
 import type { DataSurvey } from "../../observation/data";
 import { ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
@@ -17,7 +16,6 @@ import { readClusterBackupDuty } from "./observe";
 export interface RunObservations {
   faults: readonly Pick<Notice<"fault">, "urn" | "text">[];
   surveys: readonly DataSurvey[];
-  failedReads?: FailedRead[];
 }
 
 /** Takes the survey, and reads the resources of `faults` again, which the run may have repaired. */
@@ -26,35 +24,28 @@ export function observeAfterRun(
   { directory }: StackFlags,
   faults: RunObservations["faults"],
 ): Promise<RunObservations> {
-  const failedReads: FailedRead[] = [];
-  const tryRead = collectFailedReads(failedReads);
   const suspects = state.resources.filter(({ urn }) => faults.some((one) => one.urn === urn));
   return runInterruptibly((signal) =>
     withOpenHosts(state, signal, async (hosts) => {
-      const surveys = state.resources.map(({ urn, type, inputs }) => {
-        const kind = ownResourceType({ type }) ?? "";
-        return tryRead(
-          urnLabel(urn),
-          surveyResourceData(hosts.context(urn), kind, inputs, "claims"),
-        );
-      });
+      const surveys = state.resources.map(({ urn, type, inputs }) =>
+        takeDataSurvey(hosts.context(urn), ownResourceType({ type }) ?? "", inputs, "claims"),
+      );
       const read = await hosts.observeResources(suspects, directory);
-      for (const { resource, condition, reason } of read) {
-        if (condition === "unread") failedReads.push({ part: urnLabel(resource.urn), reason });
-      }
+      const gaps = read
+        .filter(({ condition }) => condition === "unread")
+        .map(({ resource, reason }) => asUnread({ part: urnLabel(resource.urn), reason }));
       return {
         faults: read.flatMap((one) =>
           (one.faults ?? []).map((text) => ({ urn: one.resource.urn, text })),
         ),
-        surveys: (await Promise.all(surveys)).filter((one) => one !== undefined),
-        failedReads,
+        surveys: [{ gaps }, ...(await Promise.all(surveys))].filter((one) => one !== undefined),
       };
     }),
   );
 }
 
 export function tabulateRun(
-  { faults, surveys, failedReads = [] }: RunObservations,
+  { faults, surveys }: RunObservations,
   state: StackState | undefined,
   flags: StackFlags,
 ): ObservedStack {
@@ -64,7 +55,7 @@ export function tabulateRun(
     disks: surveys.flatMap(({ disks = [] }) => disks),
     isInRecovery: surveys.some((one) => one.isInRecovery),
     reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
-    failedReads: [...failedReads, ...surveys.flatMap((one) => one.failedReads ?? [])],
+    gaps: surveys.flatMap(({ gaps = [] }) => gaps),
     backupDuty: state && readClusterBackupDuty(state, flags),
   };
 }

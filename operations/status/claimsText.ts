@@ -1,4 +1,5 @@
 /** The claims of a status in words. Pure. */
+import { knownRows, knownValue } from "../../base/reading";
 import type { ClaimStatus } from "../../clients/apps/claims";
 import { isSeenToBeGone } from "../../clients/apps/localData";
 import type { DailyCheck } from "../../clients/k8up/dailyCheck";
@@ -12,9 +13,10 @@ import {
   claimRowNames,
   claimRowNamespace,
   claimsSubcommand,
-  isRefilledByUp,
+  hasDailyCheck,
   joinClaimRows,
   mayAwaitRestore,
+  mayHaveUnseenBackups,
 } from "./findings/claimRows";
 import type { ClaimRow } from "./findings/claimRows";
 import { roundedAge } from "./volumesText";
@@ -86,30 +88,23 @@ const addBackups = (namespaces: readonly string[]): string =>
 
 /** The lines below the table: how the claims without a backup get one. They are no findings. */
 export function adviseOnMissingBackups(apps: AppsStatus): string[] {
-  if (apps.failedReads !== undefined) return [];
-  if (apps.backups === undefined) {
+  if (mayHaveUnseenBackups(apps)) return [];
+  const backups = knownValue(apps.backups);
+  if (backups === undefined) {
+    // With the daily check, the claims are a finding.
+    if (hasDailyCheck(apps)) return [];
     return [
       "No backup of these claims is known. A backup of the cluster lacks their data.",
       `To add backups: ${CLAIM_BACKUPS_PAGE}`,
     ];
   }
-  const rows = joinClaimRows(apps).filter((row) => row.data !== "gone" && !isRefilledByUp(row));
+  const rows = joinClaimRows(apps).filter((row) => row.data !== "gone");
   const lines: string[] = [];
-  const inFindings = new Set(apps.dailyCheck?.result?.faults.map(({ claim }) => claim));
-  const unscheduled = rows.filter(
-    ({ state, claim }) => state === "unscheduled" && !inFindings.has(claim),
-  );
-  if (unscheduled.length > 0) {
-    lines.push(
-      `Nothing backs up ${namesOf(unscheduled)}. To change that, run:`,
-      `  ${addBackups(listNamespaces(unscheduled))}`,
-    );
-  }
-  if (apps.backups.outdated.length > 0) {
+  if (backups.outdated.length > 0) {
     lines.push(
       "These backups do not notice unreadable files, and a deleted claim can stop them.",
       "To renew their schedule, run:",
-      `  ${addBackups(apps.backups.outdated)}`,
+      `  ${addBackups(backups.outdated)}`,
     );
   }
   const fresh = rows.filter(
@@ -118,7 +113,7 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
   if (fresh.length > 0) {
     lines.push(
       `This cluster knows of no backup of ${namesOf(fresh)} yet.`,
-      ...(apps.strayDirectories
+      ...(knownRows(apps.strayDirectories).length > 0
         ? ["If a claim is empty, its data may be in a directory below. Bring that back first."]
         : adviseRestoreFirst(fresh)),
       "Otherwise, to make one now:",

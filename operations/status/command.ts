@@ -2,9 +2,9 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it, compared
  * with the state, the site file and the last run. Changes nothing.
  */
+import { knownRows } from "../../base/reading";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
-import { knownRows } from "../stack/stack";
 import { readStackState } from "../stack/state";
 import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";

@@ -24,10 +24,25 @@ export function countFindings(findings: readonly StackFinding[]): string {
   return list(counts);
 }
 
+const nameObjects = (findings: readonly StackFinding[]): string =>
+  shortList(MAX_OBJECTS, [...new Set(findings.map(({ object }) => safeLine(object)))]);
+
 /** `2 faults and 1 note: hv1, backups of shop, Deployment shop/web` */
-export function summarizeFindings(findings: readonly StackFinding[]): string {
-  const objects = new Set(findings.map(({ object }) => safeLine(object)));
-  return `${countFindings(findings)}: ${shortList(MAX_OBJECTS, [...objects])}`;
+export const summarizeFindings = (findings: readonly StackFinding[]): string =>
+  `${countFindings(findings)}: ${nameObjects(findings)}`;
+
+/** Answers "is anything down or at risk?": no, yes, or that it was not checked. */
+function formatVerdict(findings: readonly StackFinding[], terminal: Terminal): string {
+  if (findings.length === 0) return terminal.paint("green", "Nothing is down or at risk.");
+  const unread = findings.filter(({ topic }) => topic === "read");
+  const found = findings.filter(({ topic }) => topic !== "read");
+  const isHarmless = unread.length === 0 && hasOnlyNotes(found);
+  const parts = [
+    found.length > 0 && (isHarmless ? "No faults, but " : "") + summarizeFindings(found),
+    unread.length > 0 && `Not checked: ${nameObjects(unread)}`,
+  ];
+  const verdict = parts.filter(Boolean).join(". ");
+  return terminal.paint(findings.some(isFaultFinding) ? "red" : "yellow", verdict);
 }
 
 /** Each finding as a paragraph, and the verdict as the last line. */
@@ -35,10 +50,6 @@ export function formatFindingsAndVerdict(
   findings: readonly StackFinding[],
   terminal: Terminal,
 ): string {
-  if (findings.length === 0) return terminal.paint("green", "Everything is as recorded.");
-  const verdict = (hasOnlyNotes(findings) ? "No faults, but " : "") + summarizeFindings(findings);
-  return [
-    ...findings.map((one) => formatStackFinding(one, terminal)),
-    terminal.paint(findings.some(isFaultFinding) ? "red" : "yellow", verdict),
-  ].join("\n\n");
+  const paragraphs = findings.map((one) => formatStackFinding(one, terminal));
+  return [...paragraphs, formatVerdict(findings, terminal)].join("\n\n");
 }

@@ -1,5 +1,8 @@
 /** The status of a stack, as `status --json` prints it. Pure. */
-import { knownRows } from "../stack/stack";
+import { knownRows, knownValue, listUnreadParts } from "../../base/reading";
+import type { Reading } from "../../base/reading";
+import type { AppsStatus } from "../../observation/apps";
+import type { RetentionStatus } from "../stack/releasedVolumes";
 import { hasOnlyNotes } from "./findings/finding";
 import type { FindingTopic, StackFinding } from "./findings/finding";
 import type {
@@ -16,12 +19,13 @@ type Judged =
   | "pendingHostEdits"
   | "isInRecovery"
   | "reports"
-  | "failedReads"
+  | "gaps"
+  | "clockOffsetMs"
   | "hasServiceRange"
   | "backupDuty"
   | "unfinished";
 
-type Listed = "fluxRevisions" | "hypervisors" | "vms" | "members" | "services";
+type Listed = "fluxRevisions" | "hypervisors" | "vms" | "members" | "services" | "apps" | "volumes";
 
 export interface Status extends Omit<ObservedStack, Judged | Listed> {
   version: 1;
@@ -32,6 +36,11 @@ export interface Status extends Omit<ObservedStack, Judged | Listed> {
   members: ClusterMemberStatus[];
   /** Absent if there are none. */
   services?: ServiceStatus[];
+  /** Why the Services could not be read, if a read has failed. */
+  servicesUnread?: string | undefined;
+  apps?: ReturnType<typeof toAppsJson> | undefined;
+  /** `unread`: why they could not be read. The lists are then empty. */
+  volumes?: (RetentionStatus & { unread?: string }) | undefined;
   findings: (Pick<StackFinding, "object" | "severity" | "remedy"> & { cause: string })[];
   /** The faults and warnings that have no key of their own, as texts. */
   warnings: string[];
@@ -45,9 +54,42 @@ const WITH_OWN_KEY: readonly FindingTopic[] = ["host", "drift", "leftover", "unf
 
 const asText = ({ what, remedy }: StackFinding): string => `${what}\n${remedy}`.trimEnd();
 
+/** Undefined unless the read was tried, and has failed. */
+const whyFailed = (reading: Reading<unknown> | undefined): string | undefined =>
+  reading?.isRead === false && reading.skipped === undefined ? reading.reason : undefined;
+
+const unlessEmpty = <T>(rows: T[]): T[] | undefined => (rows.length > 0 ? rows : undefined);
+
+/** An unread list is empty here, and `unread` or `failedReads` says why. */
+function toAppsJson(apps: AppsStatus) {
+  const [unread] = listUnreadParts([apps.unready, apps.claims]);
+  const failedReads = listUnreadParts(apps)
+    .filter(({ skipped }) => skipped === undefined)
+    .map(({ part, reason, vm }) => ({ part, reason, vm }));
+  return {
+    unready: knownRows(apps.unready),
+    claims: knownRows(apps.claims),
+    terminatingClaims: unlessEmpty(knownRows(apps.terminatingClaims)),
+    terminating: unlessEmpty(apps.terminating.flatMap((one) => knownRows(one))),
+    backups: knownValue(apps.backups),
+    dailyCheck: knownValue(apps.dailyCheck),
+    lostVolumes: unlessEmpty(knownRows(apps.lostVolumes)),
+    strayDirectories: unlessEmpty(knownRows(apps.strayDirectories)),
+    unread: unread?.reason,
+    isSkipped: unread?.skipped && true,
+    failedReads: unlessEmpty(failedReads),
+  };
+}
+
+function toVolumesJson({ volumes }: ObservedStack): Status["volumes"] {
+  const unread = whyFailed(volumes);
+  if (unread === undefined) return knownValue(volumes);
+  return { released: [], uncovered: [], unbound: [], unread };
+}
+
 export function toStatusJson(stack: ObservedStack, findings: readonly StackFinding[]): Status {
-  const { cluster, fluxRevisions, hypervisors, vms, members, services, servicesUnread } = stack;
-  const { ownership, losses, others, orphans, apps, volumes, withoutSiteFile } = stack;
+  const { cluster, fluxRevisions, hypervisors, vms, members, services } = stack;
+  const { ownership, losses, others, orphans, apps, withoutSiteFile } = stack;
   const { disks, clusterBackups } = stack;
   const unfinished = findings.filter(({ topic }) => topic === "unfinished").map(asText);
   return {
@@ -59,14 +101,14 @@ export function toStatusJson(stack: ObservedStack, findings: readonly StackFindi
     vms: knownRows(vms),
     members: knownRows(members),
     ...(knownRows(services).length > 0 && { services: knownRows(services) }),
-    servicesUnread,
+    servicesUnread: whyFailed(services),
     ownership,
     losses,
     clusterBackups,
     others,
     orphans,
-    apps,
-    volumes,
+    apps: apps && toAppsJson(apps),
+    volumes: toVolumesJson(stack),
     withoutSiteFile,
     findings: findings.map(({ object, severity, what, remedy }) => ({
       object,

@@ -1,5 +1,6 @@
 /** Observes a whole stack, for `status` and `drift`. findings/ judges the result. */
 import { z } from "zod";
+import { knownValue } from "../../base/reading";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../observation/data";
@@ -11,7 +12,7 @@ import { tryLoadSiteModel } from "../stack/site";
 import { withOpenHosts, StackHosts } from "../stack/stackHosts";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
-import { tabulateStack, unreadHypervisors } from "./findings/observedStack";
+import { findSharedClockOffset, tabulateStack, unreadHypervisors } from "./findings/observedStack";
 import type { ClusterBackupDuty, ObservedStack } from "./findings/observedStack";
 
 /** Undefined after an interruption, which makes hosts look unreachable. */
@@ -46,19 +47,22 @@ async function readStack(
     stackHosts.observeServices(found),
     stackHosts.observeVolumes(found),
     stackHosts.observeRevisions(found),
-    stackHosts.observeApps(found),
+    stackHosts.observeApps(found, Date.now() + (findSharedClockOffset(found.hosts) ?? 0)),
     layout &&
       state.config.cluster &&
       observeClusterBackups(stackHosts.context(state.prefix), silent),
   ]);
   const tables = tabulateStack(found, live, layout?.serviceRange);
-  const announced = live.services.filter(({ node }) => node !== undefined).map(({ name }) => name);
+  const announced = (knownValue(live)?.services ?? [])
+    .filter(({ node }) => node !== undefined)
+    .map(({ name }) => name);
   const losses = assessHostLosses(layout, announced, unreadHypervisors(tables));
+  const check = knownValue(apps?.dailyCheck);
   return {
     ...tables,
     returnedHosts,
     pendingHostEdits: silent.length > 0 ? findPendingHostEdits(state, flags) : {},
-    losses: clusterBackups ? withObservedBackups(losses, clusterBackups, apps?.dailyCheck) : losses,
+    losses: clusterBackups ? withObservedBackups(losses, clusterBackups, check) : losses,
     fluxRevisions,
     volumes,
     apps,

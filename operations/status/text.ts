@@ -1,11 +1,11 @@
 /** The status of a stack on a terminal: its tables, then its findings and the verdict. Pure. */
+import { knownRows, knownValue } from "../../base/reading";
 import { list, shortList } from "../../contract/plural";
 import { formatSize, formatRoundedSize } from "../../contract/sizes";
 import type { AppsStatus } from "../../observation/apps";
 import type { HostLoss } from "../stack/hostLoss/losses";
 import { describeLostServices, hostLossColumns } from "../stack/hostLoss/table";
 import type { RetentionStatus } from "../stack/releasedVolumes";
-import { knownRows } from "../stack/stack";
 import { safeLine } from "../terminal/escape";
 import { formatTable } from "../terminal/table";
 import type { Terminal } from "../terminal/terminal";
@@ -17,6 +17,8 @@ import {
   describeDailyCheck,
   describeLostClaims,
 } from "./claimsText";
+import { mayHaveUnseenBackups } from "./findings/claimRows";
+import { siteTime } from "./findings/clock";
 import type { StackFinding } from "./findings/finding";
 import { isOnSkippedHost, unreadHypervisors } from "./findings/observedStack";
 import type {
@@ -42,7 +44,9 @@ export function statusText(
   terminal: Terminal,
   showsOwnership = false,
 ): string {
-  const { hypervisors, vms, members, services, apps, volumes, ownership, losses } = stack;
+  const { hypervisors, vms, members, services, apps, ownership, losses } = stack;
+  const volumes = knownValue(stack.volumes);
+  const now = siteTime(stack, Date.now());
   const titled: Titled = (title, head, rows) => {
     const safe = rows.map((row) => row.map((cell) => safeLine(cell)));
     return rows.length === 0
@@ -60,13 +64,13 @@ export function statusText(
       SERVICE_COLUMNS,
       knownRows(services).map(serviceRow),
     ),
-    apps ? claimSection(apps, titled, advises) : "",
-    describeDailyCheck(apps?.dailyCheck),
-    ...(volumes ? volumeSections(volumes, apps?.lostVolumes ?? [], titled, advises) : []),
+    apps ? claimSection(apps, titled, advises, now) : "",
+    describeDailyCheck(knownValue(apps?.dailyCheck), now),
+    ...(volumes ? volumeSections(volumes, knownRows(apps?.lostVolumes), titled, advises, now) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),
-    describeLostClaims(apps?.claims ?? []),
+    describeLostClaims(knownRows(apps?.claims)),
     formatFindingsAndVerdict(findings, terminal),
   ];
   return sections.filter((section) => section !== "").join("\n\n");
@@ -89,12 +93,12 @@ function clusterText({ cluster, fluxRevisions }: ObservedStack): string {
   return lines.join("\n");
 }
 
-function claimSection(apps: AppsStatus, titled: Titled, advises: boolean): string {
-  const { claims, backups, failedReads } = apps;
+function claimSection(apps: AppsStatus, titled: Titled, advises: boolean, now: number): string {
+  const claims = knownRows(apps.claims);
   if (claims.length === 0) return "";
   const rows = claims.map((one) => {
-    const age = backupAgeCell(backups?.claims[one.claim]);
-    return [...claimTableRow(one), age === "none" && failedReads ? "unknown" : age];
+    const age = backupAgeCell(knownValue(apps.backups)?.claims[one.claim], now);
+    return [...claimTableRow(one), age === "none" && mayHaveUnseenBackups(apps) ? "unknown" : age];
   });
   const table = titled("Claims", [...CLAIM_COLUMNS, "BACKUP"], rows);
   return advises ? [table, ...adviseOnMissingBackups(apps)].join("\n") : table;
@@ -105,9 +109,10 @@ function volumeSections(
   lost: readonly string[],
   titled: Titled,
   advises: boolean,
+  now: number,
 ): string[] {
   const usable = volumes.released.filter(({ name }) => !lost.includes(name));
-  const rows = usable.map((one) => releasedVolumeRow(one));
+  const rows = usable.map((one) => releasedVolumeRow(one, now));
   const table = titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows);
   if (!advises) return [table];
   return [

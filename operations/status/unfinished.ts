@@ -1,5 +1,7 @@
 /** What a stack still lacks by its last run and by its site file. The hosts cannot tell that. */
 import { NoSiteFile } from "../../base/project";
+import { asRead, takeReading } from "../../base/reading";
+import type { Reading } from "../../base/reading";
 import { LOST_STATE_REMEDY } from "../../base/remedies";
 import { ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
@@ -9,33 +11,36 @@ import { findStackLockHolder } from "../pulumi/stackLock";
 import { readLastRun } from "../pulumi/stacks";
 import { readSiteModel, siteFile } from "../stack/site";
 import type { StackState } from "../stack/state";
-import { errorText } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import type { ObservedStack, VmStatus } from "./findings/observedStack";
+import type { ObservedStack, UnfinishedWork, VmStatus } from "./findings/observedStack";
 import { describeUnappliedEdits } from "./findings/unapplied";
 
-/** For `status`. What cannot be read counts as unfinished too. */
+/** For `status`. */
 export async function findUnfinishedWork(
   terminal: Terminal,
   flags: StackFlags,
   state: StackState,
   vms: readonly VmStatus[],
 ): Promise<Pick<ObservedStack, "unfinished" | "withoutSiteFile">> {
-  const unread = (what: string) => (error: unknown) => [
-    { what: `${what}: ${errorText(error)}`, remedy: "" },
-  ];
   const [ofRun, ofSite] = await Promise.all([
-    ofLastRun(flags, state).catch(unread("The result of the last run was not read")),
-    ofSiteFile(terminal, flags, state, vms).catch(unread("The site file was not compared")),
+    takeReading(LAST_RUN, ofLastRun(flags, state)),
+    takeReading(SITE_FILE, ofSiteFile(terminal, flags, state, vms)),
   ]);
   return {
-    unfinished: [
-      ...ofRun.map((one) => ({ ...one, object: "the last run" })),
-      ...(ofSite ?? []).map((one) => ({ ...one, object: "the site file" })),
-    ],
-    ...(ofSite === undefined && { withoutSiteFile: true }),
+    unfinished: [withObject(LAST_RUN, ofRun), withObject(SITE_FILE, ofSite)],
+    ...(ofSite.isRead && ofSite.value === undefined && { withoutSiteFile: true }),
   };
+}
+
+const LAST_RUN = "the last run";
+const SITE_FILE = "the site file";
+
+function withObject(
+  object: string,
+  found: Reading<FaultAndRemedy[] | undefined>,
+): Reading<UnfinishedWork[]> {
+  return found.isRead ? asRead((found.value ?? []).map((one) => ({ ...one, object }))) : found;
 }
 
 async function ofLastRun(flags: StackFlags, state: StackState): Promise<FaultAndRemedy[]> {

@@ -282,3 +282,9 @@ function parseClosures(of: ProbeRows): Map<string, Record<string, string>> {
 }
 
 export const HOST_PROBE: FactProbe<HostFacts> = { script: "probe", parse: parseHostFacts };
+
+const MAX_CLOCK_SKEW_SECONDS = 30;
+
+/** Whether two clocks that differ by these seconds disagree. */
+export const isClockSkew = (seconds: number): boolean =>
+  Math.round(Math.abs(seconds)) > MAX_CLOCK_SKEW_SECONDS;

@@ -1,4 +1,5 @@
 /** Finds the backups of claims that fail, or are overdue. Pure. */
+import { knownValue } from "../../../base/reading";
 import { CRON_SYNTAX } from "../../../clients/k8up/cron";
 import type { ClaimBackups } from "../../../clients/k8up/health";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
@@ -25,8 +26,8 @@ const retry = (namespace: string): string =>
   `To repeat it and see the cause:\n${claimsSubcommand("backup", [namespace])}`;
 
 export function findClaimBackupFaults({ apps }: ObservedStack, now: number): StackFinding[] {
-  if (apps?.backups === undefined) return [];
-  const { backups } = apps;
+  const backups = knownValue(apps?.backups);
+  if (apps === undefined || backups === undefined) return [];
   const rows = joinClaimRows(apps);
   const blocked = listBlockedByLostVolume(rows);
   const overdue = rows.filter(
@@ -101,21 +102,9 @@ export const explainSecondWriter = (claim: string, cause: string): StackFinding 
 
 /** The trouble of one claim, which can also stop the backups of its neighbours. */
 function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {
-  const { claim, state, data, obstacle, isDeleted, lastFailure, unrestored, keptUntil } = row;
-  const [namespace = "", name = ""] = claim.split("/");
-  if (isDeleted && state === "excluded") {
-    const what = `${claim} is deleted, but still in use. It gets no backups.`;
-    return backupFault(
-      claim,
-      what,
-      "To see its pods:",
-      `kubectl -n ${namespace} describe pvc ${name}`,
-    );
-  }
-  if (isDeleted) {
-    const what = `${claim} is deleted, and blocks the backups of its namespace.`;
-    return backupFault(claim, what, "To let it go now:", claimsSubcommand("backup", [namespace]));
-  }
+  const { claim, data, obstacle, isDeleted, lastFailure, unrestored, keptUntil } = row;
+  // terminating.ts has its finding.
+  if (isDeleted) return undefined;
   if (obstacle) {
     const what = `${claim} makes the backups of its namespace fail.\n${obstacle}`;
     return backupFault(claim, what, EXCLUDE_CLAIM_REMEDY);
@@ -126,7 +115,7 @@ function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {
   return backupFault(
     claim,
     `The last backup of ${claim} has failed${cause}.${limit}`,
-    retry(namespace),
+    retry(claimRowNamespace(row)),
   );
 }
 

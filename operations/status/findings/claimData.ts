@@ -1,10 +1,10 @@
 /** Finds the claims whose data is gone, replaced by an empty volume, or short of copies. Pure. */
+import { knownRows, knownValue } from "../../../base/reading";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
 import { GITEA_CLAIM } from "../../../contract/names";
 import { list, plural, shortList } from "../../../contract/plural";
-import { knownRows } from "../../stack/stack";
 import {
   claimRowNames,
   claimRowNamespace,
@@ -12,6 +12,7 @@ import {
   hasBackupSchedule,
   isRefilledByUp,
   joinClaimRows,
+  mayHaveUnseenBackups,
 } from "./claimRows";
 import type { ClaimRow } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";
@@ -28,13 +29,13 @@ export function findClaimDataFaults(stack: ObservedStack, now: number): StackFin
   const { apps } = stack;
   if (apps === undefined) return [];
   const rows = joinClaimRows(apps);
-  const restoring = apps.backups?.restoring ?? [];
+  const restoring = knownValue(apps.backups)?.restoring ?? [];
   const replaced = rows.filter(
     ({ claim, unrestored, data }) => unrestored && data !== "gone" && !restoring.includes(claim),
   );
   return [
     ...rows.flatMap(judgeCutOffData),
-    ...judgeGoneData(rows, apps.failedReads !== undefined),
+    ...judgeGoneData(rows, mayHaveUnseenBackups(apps)),
     ...judgeReplacedVolumes(replaced, now),
     ...restoring.map((claim) => {
       const repeat = `Unless it still runs, repeat it:\n${claimsSubcommand("restore", [claim])}`;

@@ -1,4 +1,5 @@
 /** Joins what is known of each claim's data and of its backups. Either can be unread. Pure. */
+import { knownRows, knownValue } from "../../../base/reading";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import type { ClaimBackup } from "../../../clients/k8up/health";
 import { ownCommand } from "../../../contract/commands";
@@ -7,8 +8,9 @@ import type { AppsStatus } from "../../../observation/apps";
 
 export type ClaimRow = Partial<ClaimStatus> & ClaimBackup & { claim: string };
 
-export function joinClaimRows({ claims, backups }: AppsStatus): ClaimRow[] {
-  const located = new Map(claims.map((one) => [one.claim, one]));
+export function joinClaimRows(apps: AppsStatus): ClaimRow[] {
+  const backups = knownValue(apps.backups);
+  const located = new Map(knownRows(apps.claims).map((one) => [one.claim, one]));
   const names = new Set([...located.keys(), ...Object.keys(backups?.claims ?? {})]);
   return [...names].map((claim) => ({
     claim,
@@ -25,6 +27,16 @@ export const claimRowNamespace = ({ claim }: ClaimRow): string => claim.replace(
 
 export const hasBackupSchedule = ({ state }: ClaimRow): boolean =>
   state === "scheduled" || state === "overdue";
+
+/** Whether `backup setup` has set the cluster up, even if no namespace has a schedule yet. */
+export function hasDailyCheck({ dailyCheck }: AppsStatus): boolean {
+  const { job, hasStore } = knownValue(dailyCheck) ?? {};
+  return job !== undefined || hasStore === true;
+}
+
+/** Whether a read has failed that could have shown a backup. */
+export const mayHaveUnseenBackups = ({ backups, gaps }: AppsStatus): boolean =>
+  !backups.isRead || gaps.length > 0;
 
 /** Gitea's claim needs no backup: `up` pushes the repository again. */
 export const isRefilledByUp = ({ claim, state }: ClaimRow): boolean =>

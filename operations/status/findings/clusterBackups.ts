@@ -1,4 +1,5 @@
 /** Compares the newest backup of the cluster with the schedule of the site. Pure. */
+import { knownValue } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
@@ -34,16 +35,19 @@ export function findClusterBackupFaults(stack: ObservedStack, now: number): Stac
   const unread = Object.keys(clusterBackups.unread);
   const makeOne = `To make one now: ${ownCommand("backup")}`;
   const isFirst = clusterBackups.backups.length === 0 && now - since <= MAX_AGE_MS[schedule];
-  // `claims add-backups` gives an old cluster its schedule, together with the daily check.
-  const setUp = stack.apps?.dailyCheck?.job?.created;
-  const isJustSetUp = setUp !== undefined && now - Date.parse(setUp) <= MAX_AGE_MS[schedule];
-  if ((isFirst || isJustSetUp) && unread.length === 0) {
+  if (isFirst && unread.length === 0) {
     return [asNote("backup", OBJECT, `The first ${schedule} ${OBJECT} is not made yet.`, makeOne)];
   }
   const found = newest ? `The newest one is of ${formatSnapshotTime(newest)}.` : "None was found.";
   if (unread.length > 0) {
     const what = `No recent ${OBJECT} is within reach, without ${list(unread)}.\n${found}`;
     return [asFault("backup", OBJECT, what, makeOne)];
+  }
+  // `backup setup` gives an old cluster its schedule together with the daily check, so no run has
+  // failed yet.
+  const setUp = knownValue(stack.apps?.dailyCheck)?.job?.created;
+  if (setUp !== undefined && now - Date.parse(setUp) <= MAX_AGE_MS[schedule]) {
+    return [asFault("backup", OBJECT, `The cluster has no recent backup.\n${found}`, makeOne)];
   }
   const [controller = "CONTROLLER"] = Object.keys(members).filter((name) =>
     isController(members[name]?.role),

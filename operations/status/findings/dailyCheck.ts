@@ -1,4 +1,5 @@
 /** What the daily check has found in the store, and whether it still runs. Pure. */
+import { knownValue } from "../../../base/reading";
 import { BACKUP_GRACE_MS, nextScheduledRun } from "../../../clients/k8up/cron";
 import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dailyCheck";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
@@ -8,16 +9,16 @@ import { explainSecondWriter, explainUnboundClaim } from "./claimBackups";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
-import { isSuperseded } from "./superseded";
+import { listOpenCheckFaults } from "./superseded";
 
 const CHECK = "check of the backups";
 const AGAIN = `Then check again: ${ownCommand("claims check")}`;
 const LOG = "For its log: kubectl -n k8up logs -l app.kubernetes.io/name=backup-check";
 
 export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFinding[] {
-  const { apps } = stack;
-  if (apps?.dailyCheck === undefined) return [];
-  const { job, hasStore, result, upload, upkeep } = apps.dailyCheck;
+  const check = knownValue(stack.apps?.dailyCheck);
+  if (check === undefined) return [];
+  const { job, hasStore, result, upload, upkeep } = check;
   const found: StackFinding[] = [];
   if (upkeep !== undefined && isOverdue(upkeep, upkeep.lastSuccess, now)) {
     const what = "The upkeep of the backups fails, so a deleted claim can block them.";
@@ -28,7 +29,7 @@ export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFi
     const remedy = `To add that: ${ownCommand("backup setup")}`;
     return [...found, asNote("backup", CHECK, "No daily check reads the backups.", remedy)];
   }
-  const faults = (result?.faults ?? []).filter((one) => !isSuperseded(one, stack, now));
+  const faults = listOpenCheckFaults(stack, now);
   if (upload?.fault) faults.push({ kind: "cluster", cause: upload.fault });
   if (upload?.pruneFault) faults.push({ kind: "prune", cause: upload.pruneFault });
   found.push(...faults.map(explainCheckFault));

@@ -4,8 +4,9 @@ import type { FaultAndRemedy } from "../../../contract/faults";
 /**
  * The worst comes first.
  * - `fault`: threatens data or the cluster, or was not read. `status` and `drift` exit with 5.
- * - `warning`: work is pending, or something is left over. Only `status` exits with 5.
- * - `note`: an app is not ready, or the site has asked for this state. No exit code changes.
+ * - `warning`: an app is down, work is pending, or something is left over. Only `status` exits
+ *   with 5.
+ * - `note`: an app lacks some pods, or the site has asked for this state. No exit code changes.
  */
 export const FINDING_SEVERITIES = ["fault", "warning", "note"] as const;
 export type FindingSeverity = (typeof FINDING_SEVERITIES)[number];
@@ -17,7 +18,7 @@ export type FindingTopic =
   | "disk"
   | "backup"
   | "data"
-  | "read"
+  | "read" // something was not checked
   | "service"
   | "app"
   | "leftover"

@@ -1,10 +1,10 @@
 /** The findings about hypervisors. An unreachable one is said once, with what follows. Pure. */
+import { knownRows } from "../../../base/reading";
 import { LAST_WRITES_REMEDY, NEW_HOST_KEY_REMEDY, goneHostRemedy } from "../../../base/remedies";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list, shortList } from "../../../contract/plural";
-import { knownRows } from "../../stack/stack";
 import { clusterBackupTime } from "./clusterBackups";
 import { MAX_FINDING_NAMES, asFault, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -39,7 +39,7 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
   } else if (state === "in maintenance") {
     const what = `${name} is in maintenance, and was not read.`;
     const ifBack = "When it is back, remove maintenance: true, and run up.";
-    found.push(asNote("host", name, what, ifBack, goneHostRemedy(name)));
+    found.push(asNote("read", name, what, ifBack, goneHostRemedy(name)));
   }
   if (rebootRequired) {
     const guide = `See ${DOCS}/operations.md#boot-a-hypervisor-by-hand`;

@@ -1,9 +1,9 @@
 /** Finds what the disks have of this stack, and the state or the cluster lacks. Pure. */
+import { knownRows } from "../../../base/reading";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { adviseOnDirectories, describeDirectory } from "../../../clients/apps/directories";
 import { ownCommand } from "../../../contract/commands";
 import { shortList } from "../../../contract/plural";
-import { knownRows } from "../../stack/stack";
 import { claimRowNames } from "./claimRows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -19,7 +19,7 @@ export function findLeftovers(stack: ObservedStack): StackFinding[] {
 }
 
 export function findStrayData({ apps }: ObservedStack): StackFinding[] {
-  const directories = apps?.strayDirectories ?? [];
+  const directories = knownRows(apps?.strayDirectories);
   if (directories.length === 0) return [];
   const what = [
     "No volume refers to these directories. They may have the only copy of an app's data:",
@@ -36,10 +36,10 @@ const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 /** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
 function adviseOnOrphans(stack: ObservedStack): string {
   const { orphans, apps, vms, unfinished, withoutSiteFile } = stack;
-  if (apps?.unread !== undefined) {
+  if (apps?.claims.isRead === false) {
     return "Keep them for now: they may have the data of claims, which were not read.";
   }
-  const atRisk = (apps?.claims ?? []).filter((claim) =>
+  const atRisk = knownRows(apps?.claims).filter((claim) =>
     orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
   );
   if (atRisk.length > 0) {
@@ -47,7 +47,8 @@ function adviseOnOrphans(stack: ObservedStack): string {
     return `Keep them until you have checked the data of ${names}: it may be only there.`;
   }
   // The state may be older than the hosts.
-  if (unfinished.length > 0) return "Keep them for now: the next up may take them over.";
+  const isFinished = unfinished.every((one) => one.isRead && one.value.length === 0);
+  if (!isFinished) return "Keep them for now: the next up may take them over.";
   const purge = ownCommand("purge NAME...");
   const lines = withoutSiteFile
     ? [

@@ -6,6 +6,7 @@
  */
 import { findClaimBackupFaults } from "./claimBackups";
 import { findClaimDataFaults } from "./claimData";
+import { findWrongClock, siteTime } from "./clock";
 import { findClusterBackupFaults } from "./clusterBackups";
 import { findDailyCheckFaults } from "./dailyCheck";
 import { findFullHostDisks } from "./disks";
@@ -23,33 +24,39 @@ import {
   findResourceTroubles,
 } from "./resources";
 import { findUnreachableServices } from "./services";
+import { findDeletedClaims, findStuckDeletions } from "./terminating";
+import { findUnscheduledClaims } from "./unscheduled";
 
 type Finder = (stack: ObservedStack, now: number) => StackFinding[];
 
 /** In the order in which the user should act: causes first, and a restore before a backup. */
 const FINDERS: readonly Finder[] = [
   findOpenRecovery,
+  findWrongClock,
   findHostTroubles,
   findFullHostDisks,
   findResourceTroubles,
   findReportedTroubles,
   findFailedReads,
+  findDeletedClaims,
   findClaimDataFaults,
   findClaimBackupFaults,
+  findUnscheduledClaims,
   findClusterBackupFaults,
   findDailyCheckFaults,
   findUnreachableServices,
   findAppTroubles,
+  findStuckDeletions,
   findStrayData,
   findLeftovers,
   findPendingWork,
 ];
 
-/** The worst findings come first. */
+/** The worst findings come first. `now`: by this machine's clock. */
 export function listStackFindings(stack: ObservedStack, now: number): StackFinding[] {
   const all = deferRemedies(
     stack,
-    FINDERS.flatMap((find) => find(stack, now)),
+    FINDERS.flatMap((find) => find(stack, siteTime(stack, now))),
   );
   return FINDING_SEVERITIES.flatMap((severity) => all.filter((one) => one.severity === severity));
 }

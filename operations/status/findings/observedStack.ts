@@ -1,7 +1,9 @@
 /** What was observed of a stack, in rows and without a verdict. Pure. */
 import { z } from "zod";
 import type { ClosedHostReason } from "../../../base/configSchema";
-import type { FailedRead } from "../../../base/partialReads";
+import { NOT_NEEDED, asRead, knownRows } from "../../../base/reading";
+import type { Reading, UnreadPart } from "../../../base/reading";
+import { isClockSkew } from "../../../clients/host/facts/hostFacts";
 import { sum } from "../../../contract/collections";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { API_PORT } from "../../../contract/names";
@@ -16,26 +18,29 @@ import type { ResourceView } from "../../pulumi/resources";
 import { urnLabel } from "../../pulumi/urn";
 import type { HostLoss } from "../../stack/hostLoss/losses";
 import type { RetentionStatus } from "../../stack/releasedVolumes";
-import { NOT_READ, knownRows } from "../../stack/stack";
-import type { Rows } from "../../stack/stack";
-import { NO_SERVICE_DATA } from "../../stack/stackObserver";
-import type { HostStatus, StackObservations, ResourceStatus } from "../../stack/stackObserver";
+import type {
+  HostStatus,
+  ResourceStatus,
+  ServiceObservations,
+  StackObservations,
+} from "../../stack/stackObserver";
 import { buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
-/** A field is undefined if the stack has no such thing. `up` reads only what threatens data. */
+/**
+ * A field is undefined if the stack has no such thing. `up` reads only what threatens data.
+ * reads.ts reports each unread `Reading` in it, at any depth.
+ */
 export interface ObservedStack {
   /** `endpoint`: the URL of its API. */
   cluster?: { name: string; endpoint: string } | undefined;
   /** What the Kustomizations have applied. */
-  fluxRevisions?: Rows<string> | undefined;
-  hypervisors: Rows<HypervisorStatus>;
-  vms: Rows<VmStatus>;
-  members: Rows<ClusterMemberStatus>;
+  fluxRevisions?: Reading<string[]> | undefined;
+  hypervisors: Reading<HypervisorStatus[]>;
+  vms: Reading<VmStatus[]>;
+  members: Reading<ClusterMemberStatus[]>;
   /** Of the type LoadBalancer. */
-  services: Rows<ServiceStatus>;
-  /** Why the Services could not be read, if a read has failed. */
-  servicesUnread?: string | undefined;
+  services?: Reading<ServiceStatus[]> | undefined;
   /** Whether the site has addresses for Services. */
   hasServiceRange: boolean;
   /** Forgotten hosts that answer, and have old VMs that must not run. */
@@ -58,20 +63,23 @@ export interface ObservedStack {
   /** Workloads that are not ready, and the data and the backups of claims. */
   apps?: AppsStatus | undefined;
   /** Released volumes, and claims that are not covered yet. */
-  volumes?: RetentionStatus | undefined;
+  volumes?: Reading<RetentionStatus | undefined> | undefined;
   /** Failures that belong to none of the other fields. */
-  failedReads: FailedRead[];
+  gaps: UnreadPart[];
+  /** By how much the clocks of all hosts are ahead of this machine's, if they agree on that. */
+  clockOffsetMs?: number | undefined;
   /** A last run that has not succeeded, and differences from the site file. */
-  unfinished: (FaultAndRemedy & { object: string })[];
+  unfinished: Reading<UnfinishedWork[]>[];
   /** Only the program knows what the stack should have. */
   withoutSiteFile?: true | undefined;
 }
 
+export type UnfinishedWork = FaultAndRemedy & { object: string };
+
 export const NOTHING_OBSERVED: ObservedStack = {
-  hypervisors: NOT_READ,
-  vms: NOT_READ,
-  members: NOT_READ,
-  services: NOT_READ,
+  hypervisors: NOT_NEEDED,
+  vms: NOT_NEEDED,
+  members: NOT_NEEDED,
   hasServiceRange: false,
   returnedHosts: [],
   pendingHostEdits: {},
@@ -82,7 +90,7 @@ export const NOTHING_OBSERVED: ObservedStack = {
   others: [],
   orphans: [],
   disks: [],
-  failedReads: [],
+  gaps: [],
   unfinished: [],
 };
 
@@ -148,7 +156,7 @@ const selectObserved = <T extends ResourceType>(
 /** `range`: the site's addresses for Services. */
 export function tabulateStack(
   { hosts, resources }: StackObservations,
-  live = NO_SERVICE_DATA,
+  live?: Reading<ServiceObservations>,
   range: readonly string[] = [],
 ): ObservedStack {
   const volumes = selectObserved(resources, "Volume");
@@ -158,11 +166,10 @@ export function tabulateStack(
   return {
     ...NOTHING_OBSERVED,
     cluster: cluster && clusterStatus(cluster),
-    hypervisors: hosts.map((host) => hypervisorStatus(host, resources)),
-    vms,
-    members: listMembers(selectObserved(resources, "K0sNode"), cluster),
-    services: live.unread === "" ? buildServiceStatuses(live, range) : NOT_READ,
-    ...(live.unread !== "" && { servicesUnread: live.unread }),
+    hypervisors: asRead(hosts.map((host) => hypervisorStatus(host, resources))),
+    vms: asRead(vms),
+    members: asRead(listMembers(selectObserved(resources, "K0sNode"), cluster)),
+    services: live?.isRead ? asRead(buildServiceStatuses(live.value, range)) : live,
     hasServiceRange: range.length > 0,
     // The row of a hypervisor has the verdicts of these two. A check that only warns is no finding.
     reports: resources
@@ -171,6 +178,8 @@ export function tabulateStack(
     ownership: ownershipIn(resources),
     isInRecovery: hosts.some((host) => host.isInRecovery),
     disks: hosts.flatMap(({ disks = [] }) => disks),
+    gaps: hosts.flatMap(({ gaps = [] }) => gaps),
+    clockOffsetMs: findSharedClockOffset(hosts),
     others: resources
       .filter(({ resource }) => !isResource(resource, "MicroVm", "K0sNode"))
       .filter((one) => !isCalm(one.condition) && !hasNewClaims(one))
@@ -179,6 +188,16 @@ export function tabulateStack(
       orphans.map(({ host, kind, name, text: what }) => ({ host, kind, name, text: what })),
     ),
   };
+}
+
+/** In milliseconds. Undefined if a host agrees with this machine, or the hosts disagree. */
+export function findSharedClockOffset(hosts: readonly HostStatus[]): number | undefined {
+  const offsets = hosts.flatMap(({ clockOffsetSeconds }) => clockOffsetSeconds ?? []);
+  const [first] = offsets;
+  const isShared = offsets.every(
+    (one) => isClockSkew(one) && !offsets.some((other) => isClockSkew(one - other)),
+  );
+  return isShared && first !== undefined ? first * 1000 : undefined;
 }
 
 /** The names of the hypervisors that do not answer, or that the site says not to contact. */

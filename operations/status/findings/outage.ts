@@ -1,6 +1,6 @@
 /** Works out what follows from dead or emptied hosts, so that only their findings say it. Pure. */
+import { knownRows } from "../../../base/reading";
 import { quorumSize } from "../../../clients/k0s/members";
-import { knownRows } from "../../stack/stack";
 import type { ObservedStack } from "./observedStack";
 
 export interface HostOutage {

@@ -1,70 +1,60 @@
 /** A read that has failed is a fault, because it may hide one. Each cause is said once. Pure. */
-import type { FailedRead } from "../../../base/partialReads";
+import type { ClosedHostReason } from "../../../base/configSchema";
+import { knownRows, listUnreadParts } from "../../../base/reading";
+import type { FailedRead } from "../../../base/reading";
 import { getOrCreate } from "../../../contract/collections";
 import { shortList } from "../../../contract/plural";
-import { knownRows } from "../../stack/stack";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 import { traceHostOutage } from "./outage";
+import type { HostOutage } from "./outage";
 
 const MAX_PARTS = 4;
-const APPS = "the apps and their claims";
 const REPEAT = "Correct that, and repeat this command.";
-
-type Failure = FailedRead & { remedy?: string | undefined };
+const IN_MAINTENANCE: ClosedHostReason = "in maintenance";
 
 export function findFailedReads(stack: ObservedStack): StackFinding[] {
   const outage = traceHostOutage(stack);
-  const stopped = knownRows(stack.vms).filter(
-    (one) => one.running === false && one.condition === "drifted",
-  );
-  const down = [...outage.vms, ...stopped.map(({ name }) => name)];
   const failures = [
-    ...listFailuresOnHosts(stack, outage.hosts),
-    ...(outage.hidesCluster ? [] : listFailuresInCluster(stack)),
-    ...stack.failedReads,
-  ].filter(({ reason, vm = "" }) => !outage.explains(reason) && !down.includes(vm));
+    ...listUnreadRows(stack, outage),
+    ...listUnreadBackups(stack, outage),
+    ...listUnreadParts(stack).filter(({ skipped }) => !(skipped && outage.hidesCluster)),
+  ].filter(({ reason, vm }) => !outage.explains(reason) && !isKnownToBeDown(stack, outage, vm));
 
-  const byReason = new Map<string, Failure[]>();
+  const byReason = new Map<string, FailedRead[]>();
   for (const one of failures) getOrCreate(byReason, one.reason, () => []).push(one);
-  const found = [...byReason].map(([reason, same]) => {
+  return [...byReason].map(([reason, same]) => {
     const parts = [...new Set(same.map(({ part }) => part))];
     const what = `Not read: ${shortList(MAX_PARTS, parts)}\n${reason}`;
+    // The site has asked for it, or the members have the fault.
+    if (same.every(({ skipped }) => skipped)) return asNote("read", "the apps", what);
     return asFault("read", parts[0] ?? "", what, same[0]?.remedy ?? REPEAT);
   });
-  if (stack.apps?.isSkipped !== true || outage.hidesCluster) return found;
-  return [...found, asNote("read", "the apps", `Not read: ${APPS}\n${stack.apps.unread ?? ""}`)];
 }
 
-const isUnread = ({ condition }: { condition: string }): boolean => condition === "unread";
+/** Whether another fault says why this VM does not answer. */
+function isKnownToBeDown({ vms }: ObservedStack, outage: HostOutage, vm = ""): boolean {
+  const { running, condition } = knownRows(vms).find(({ name }) => name === vm) ?? {};
+  const isStopped = running === false && condition === "drifted";
+  return outage.vms.includes(vm) || isStopped || condition === "gone";
+}
 
-function listFailuresOnHosts(stack: ObservedStack, dead: readonly string[]): Failure[] {
-  const { vms, others, hypervisors, clusterBackups } = stack;
-  const ofResources = [
+/** The resources whose read has failed, unless their host or their cluster is out of reach. */
+function listUnreadRows({ vms, members, others }: ObservedStack, outage: HostOutage): FailedRead[] {
+  const rows = [
     ...knownRows(vms).map((one) => ({ ...one, part: one.name })),
-    ...others.filter((one) => one.hypervisor !== "").map((one) => ({ ...one, part: one.resource })),
-  ].filter((one) => isUnread(one) && !dead.includes(one.hypervisor));
-  const ofBackups = knownRows(hypervisors).flatMap(({ name, state }) => {
-    const reason = clusterBackups?.unread[name];
-    return reason === undefined || state !== "ok" ? [] : { part: `the backups on ${name}`, reason };
-  });
-  return [...ofResources, ...ofBackups];
+    ...knownRows(members).map((one) => ({ ...one, part: one.name, hypervisor: "" })),
+    ...others.map((one) => ({ ...one, part: one.resource })),
+  ];
+  return rows
+    .filter(({ condition }) => condition === "unread")
+    .filter(({ hypervisor }) =>
+      hypervisor === "" ? !outage.hidesCluster : !outage.hosts.includes(hypervisor),
+    );
 }
 
-function listFailuresInCluster(stack: ObservedStack): Failure[] {
-  const { members, others, servicesUnread, volumes, apps } = stack;
-  const ifFailed = (part: string, reason: string | undefined): Failure[] =>
-    reason === undefined ? [] : [{ part, reason }];
-  return [
-    ...knownRows(members)
-      .filter(isUnread)
-      .map((one) => ({ ...one, part: one.name })),
-    ...others
-      .filter((one) => isUnread(one) && one.hypervisor === "")
-      .map((one) => ({ ...one, part: one.resource })),
-    ...ifFailed("the Services", servicesUnread),
-    ...ifFailed("the retained volumes", volumes?.unread),
-    ...(apps?.isSkipped ? [] : (apps?.failedReads ?? ifFailed(APPS, apps?.unread))),
-  ];
-}
+const listUnreadBackups = ({ clusterBackups }: ObservedStack, outage: HostOutage): FailedRead[] =>
+  Object.entries(clusterBackups?.unread ?? {})
+    .filter(([host, reason]) => reason !== IN_MAINTENANCE && !outage.hosts.includes(host))
+    .map(([host, reason]) => ({ part: `the backups on ${host}`, reason }));

@@ -1,4 +1,5 @@
 /** Finds a recovery that has not ended. Its apps can look healthy on empty volumes. Pure. */
+import { knownRows } from "../../../base/reading";
 import { ownCommand } from "../../../contract/commands";
 import { asFault } from "./finding";
 import type { FindingTopic, StackFinding } from "./finding";
@@ -25,7 +26,8 @@ export function deferRemedies(stack: ObservedStack, findings: StackFinding[]): S
   if (!hasOneNextStep(stack)) return findings;
   const host = stack.returnedHosts[0]?.host;
   const remedy = host ? `First stop the old VMs of ${host}.` : "First finish the recovery.";
+  const objects = [host ?? RECOVERY, ...knownRows(stack.hypervisors).map(({ name }) => name)];
   const keepsRemedy = (one: StackFinding): boolean =>
-    one.object === (host ?? RECOVERY) || one.remedy === "" || INDEPENDENT.includes(one.topic);
+    objects.includes(one.object) || one.remedy === "" || INDEPENDENT.includes(one.topic);
   return findings.map((one) => (keepsRemedy(one) ? one : { ...one, remedy }));
 }

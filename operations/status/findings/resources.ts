@@ -1,9 +1,10 @@
 /** The findings about resources: what is not as recorded, and what their reads report. Pure. */
+import { knownRows } from "../../../base/reading";
 import { describeUnreadyWorkload } from "../../../clients/apps/unready";
 import type { UnreadyWorkload } from "../../../clients/apps/unready";
 import { siteKeyForProperty } from "../../../contract/changes/siteWords";
 import { ownCommand } from "../../../contract/commands";
-import { knownRows } from "../../stack/stack";
+import { driftBesidesClock } from "./clock";
 import { asNote, asFault, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ClusterMemberStatus, ObservedStack, VmStatus } from "./observedStack";
@@ -38,7 +39,10 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
       .filter(({ name }) => !outage.vms.includes(name))
       .flatMap((vm) => judgeVm(vm) ?? []),
     ...members.map(judgeMember),
-    ...others.map(({ resource, condition, drifted }) => {
+    ...others.flatMap((one) => {
+      const { resource, condition } = one;
+      const drifted = driftBesidesClock(stack, one);
+      if (condition === "drifted" && drifted.length === 0) return [];
       const what = `${resource}: ${condition} ${driftedSiteKeys(resource, drifted)}`.trimEnd();
       return asFault("drift", resource, what, DRIFT_REMEDY);
     }),
@@ -94,13 +98,17 @@ export function findReportedTroubles(stack: ObservedStack): StackFinding[] {
 }
 
 export function findPendingWork({ unfinished }: ObservedStack): StackFinding[] {
-  return unfinished.map(({ object, what, remedy }) =>
-    asWarning("unfinished", object, what, remedy),
-  );
+  return unfinished
+    .flatMap((one) => knownRows(one))
+    .map(({ object, what, remedy }) => asWarning("unfinished", object, what, remedy));
 }
 
 export const noteUnreadyWorkload = (one: UnreadyWorkload): StackFinding =>
   asNote("app", one.workload, describeUnreadyWorkload(one));
 
+/** An app that is down is no fault, so that `drift` opens no issue while its pod is replaced. */
 export const findAppTroubles = ({ apps }: ObservedStack): StackFinding[] =>
-  (apps?.unready ?? []).map(noteUnreadyWorkload);
+  knownRows(apps?.unready).map((one) => ({
+    ...noteUnreadyWorkload(one),
+    severity: one.isDown ? "warning" : "note",
+  }));

@@ -1,4 +1,6 @@
 /** The Services of the type LoadBalancer in `status`, and why one cannot be reached. Pure. */
+import { knownRows } from "../../../base/reading";
+import type { Reading } from "../../../base/reading";
 import {
   CILIUM_LB_CLASSES,
   L2_CLASS,
@@ -10,8 +12,6 @@ import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
 import { rangeText } from "../../../contract/loadBalancer";
 import { list } from "../../../contract/plural";
-import { knownRows } from "../../stack/stack";
-import type { Rows } from "../../stack/stack";
 import type { ServiceObservations } from "../../stack/stackObserver";
 import { asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -165,7 +165,7 @@ function whyUnannounced(service: LoadBalancerService, cluster: Cluster): Cause |
 
 /** One finding for each cause. A site without a range has not asked for addresses. */
 export function findUnreachableServices(stack: {
-  services: Rows<ServiceStatus>;
+  services?: Reading<ServiceStatus[]> | undefined;
   hasServiceRange: boolean;
 }): StackFinding[] {
   const byCause = new Map<string, { names: string[]; remedy: string }>();

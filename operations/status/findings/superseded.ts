@@ -7,10 +7,10 @@
  * - if `status` finds the backup overdue too: the fault is reported already, with newer facts.
  * In each other case the fault stays, also if the claim could not be read.
  */
+import { knownRows, knownValue } from "../../../base/reading";
 import type { BackupCheckFault } from "../../../clients/k8up/dailyCheck";
 import type { ClaimBackups } from "../../../clients/k8up/health";
 import { isBackupFromFuture } from "../../../clients/k8up/history";
-import { NOT_READ } from "../../stack/stack";
 import { findClusterBackupFaults } from "./clusterBackups";
 import { isFaultFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -18,8 +18,15 @@ import type { ObservedStack } from "./observedStack";
 /** Whether this has happened after the check. A time from the future proves nothing. */
 type IsAfterCheck = (time: string | undefined) => boolean;
 
-export function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number): boolean {
-  const { dailyCheck, backups } = stack.apps ?? {};
+/** The faults of the last check that are not superseded. */
+export function listOpenCheckFaults(stack: ObservedStack, now: number): BackupCheckFault[] {
+  const { faults = [] } = knownValue(stack.apps?.dailyCheck)?.result ?? {};
+  return faults.filter((one) => !isSuperseded(one, stack, now));
+}
+
+function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number): boolean {
+  const dailyCheck = knownValue(stack.apps?.dailyCheck);
+  const backups = knownValue(stack.apps?.backups);
   const checked = Date.parse(dailyCheck?.result?.time ?? "");
   const isAfterCheck: IsAfterCheck = (time) =>
     time !== undefined && Date.parse(time) > checked && !isBackupFromFuture(time, now);
@@ -47,14 +54,16 @@ export function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now:
   }
 }
 
-function hasNewerMemberState({ member }: BackupCheckFault, { members }: ObservedStack): boolean {
-  // `up` does not read the members, because it has just seen to them.
-  if (members === NOT_READ) return true;
-  return members.some(({ name, hostName = name }) => hostName.toLowerCase() === member);
+/** A member that has a row is judged by it. `up` has no rows, and a foreign node never has one. */
+function hasNewerMemberState({ member = "" }: BackupCheckFault, stack: ObservedStack): boolean {
+  const hasRow = knownRows(stack.members).some(
+    ({ name, hostName = name }) => hostName.toLowerCase() === member,
+  );
+  return hasRow || knownRows(stack.apps?.mendedMembers).includes(member);
 }
 
 function isClusterBackupReported(stack: ObservedStack, now: number): boolean {
-  const hasUploadFailed = Boolean(stack.apps?.dailyCheck?.upload?.fault);
+  const hasUploadFailed = Boolean(knownValue(stack.apps?.dailyCheck)?.upload?.fault);
   return hasUploadFailed || findClusterBackupFaults(stack, now).some(isFaultFinding);
 }
 

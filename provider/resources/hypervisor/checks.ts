@@ -2,6 +2,7 @@
 import { ownCommand } from "../../../contract/commands";
 import type { HostCheck } from "../../../contract/names";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
+import { isClockSkew } from "../../../clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { findDiskShortages, findMemoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
@@ -18,7 +19,6 @@ export interface HostNeeds extends Demand, HostLinks {
 
 export type { HostFinding };
 
-const MAX_CLOCK_SKEW_SECONDS = 30;
 const LOAD_KVM = "On the host: modprobe kvm_intel, or kvm_amd for a CPU of AMD.";
 
 /** The findings of each check. A check without findings has passed. */
@@ -109,7 +109,7 @@ export const CHECK: Record<HostCheck, (facts: HostFacts, required: HostNeeds) =>
   clock: (facts) => {
     const skew = Math.round(Math.abs(facts.clockSeconds - facts.readAtSeconds));
     return unless(
-      skew <= MAX_CLOCK_SKEW_SECONDS,
+      !isClockSkew(skew),
       `the clock is ${skew} s from this machine's`,
       "Set networking.timeServers of the host to servers that it can reach. If its clock is " +
         "right, synchronize the clock of this machine.",

@@ -15,7 +15,7 @@ import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
 import { pvcApiPath } from "../../../clients/kube/volumes";
 import { assembleScript } from "../../../clients/ssh/script";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
-import { statusOf } from "../../unit/operations/status/statusOf";
+import { appsWith, statusOf } from "../../unit/operations/status/statusOf";
 import { claimOf, claimSpec } from "../storage";
 import { backups, expectClaims } from "./harness";
 import { BackupNamespace, NEW_SCHEDULE } from "./namespace";
@@ -75,11 +75,7 @@ async function expectAlarm(cause: RegExp) {
   expect(text).toMatch(cause);
   expect(calls).toEqual([]);
   // What `status` and `drift` present.
-  const apps = {
-    unready: [],
-    claims: [],
-    dailyCheck: (await observeDailyCheck(backups.objects)) ?? {},
-  };
+  const apps = appsWith({ dailyCheck: await observeDailyCheck(backups.objects) });
   expect(statusOf({ apps })).toMatchObject({ isFine: false, text: expect.stringMatching(cause) });
   return text;
 }
@@ -352,7 +348,7 @@ export function testDailyCheck() {
     const statusWithout = async (object: string) => {
       await backups.storage.sh(`kubectl -n k8up delete ${object}`);
       const dailyCheck = (await observeDailyCheck(backups.objects)) ?? {};
-      return statusOf({ apps: { unready: [], claims: [], dailyCheck } });
+      return statusOf({ apps: appsWith({ dailyCheck }) });
     };
     const { text } = await statusWithout("cronjob/backup-check");
     expect(text).toMatch(/restore checked\/new[^]*fault The CronJob .* is missing/);

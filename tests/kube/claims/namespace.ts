@@ -1,6 +1,7 @@
 /** The namespace of one test, with the objects that Flux would apply after `claims add-backups`. */
 import { cpSync, existsSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { findTerminatingClaims } from "../../../clients/apps/terminating";
 import {
   generateNamespaceObjects,
   newBackupSchedule,
@@ -22,7 +23,7 @@ import { listK8upPods, readPodProgress } from "../../../operations/backups/claim
 import { run } from "../../../support/command";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { BUCKET, backups, expectClaims } from "./harness";
-import { statusOf } from "../../unit/operations/status/statusOf";
+import { appsWith, statusOf } from "../../unit/operations/status/statusOf";
 
 const FIXTURES = join(checkout, "tests", "fixtures", "claim-backups");
 const ORIGIN = "https://s3.example.org";
@@ -227,7 +228,9 @@ export class BackupNamespace {
     const claims = Object.keys(observed.claims)
       .filter((claim) => claim.startsWith(`${this.name}/`))
       .map((claim): ClaimStatus => ({ ...usual, claim, lostWith: [] }));
-    const apps = { unready: [], claims, backups: observed };
+    const listPods = () => backups.objects.list("/api/v1/pods");
+    const terminatingClaims = await findTerminatingClaims(backups.objects, listPods, Date.now());
+    const apps = appsWith({ claims, terminatingClaims, backups: observed });
     const ownText = (texts: string[]) =>
       texts
         .map(withoutCommandMarks)

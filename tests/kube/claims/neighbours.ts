@@ -16,7 +16,7 @@ async function deleteAfterBackup(space: BackupNamespace) {
   await space.addClaim("kept", { file: "kept" });
   await space.backUp();
   await backups.storage.delete(pvcApiPath(space.claim("gone")));
-  expect((await space.status()).findings).toContain(`${space.name}/gone is deleted, and blocks`);
+  expect((await space.status()).findings).toMatch(/\/gone is deleted[^]*It blocks the backups/);
 }
 
 /** These tests run the upkeep, which would also heal the namespaces of others. */
@@ -37,7 +37,9 @@ export function testUpkeep() {
     expect(await space.outcome("backups", "again-")).toBe("succeeded");
     expect(await countSnapshots("self-healing/kept")).toBe(2);
     const { findings } = await space.status();
-    expect(findings).toMatch(/^self-healing\/used is deleted, but still in use.*\n.*\n.*pvc used$/);
+    expect(findings).toMatch(
+      /^The PVC self-healing\/used is deleted[^]*gets no backups[^]*pvc used$/,
+    );
 
     // The claim that a restore makes in its place gets backups again.
     await space.restore("used");

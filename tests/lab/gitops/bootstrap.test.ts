@@ -344,7 +344,7 @@ test("status names an app whose pod finds no node, and a restart names what it s
   );
   const { text } = await program("status");
   await inHello("delete deployment ledger");
-  expect(text).toMatch(/^note Deployment hello\/ledger: 0 of 1 .*\n +pod .* Unschedulable: /m);
+  expect(text).toMatch(/^warning Deployment hello\/ledger: 0 of 1 .*\n +pod .* Unschedulable: /m);
   // Without a terminal, the command ends at its question.
   expect((await program("restart", "w1")).text).toMatch(/app stops: gitea\/gitea.* w1 restarts/);
 });

@@ -1,4 +1,5 @@
 /** The reads of apps, claims and backups: one that fails hides no other, and none is per app. */
+import { asRead } from "../../../base/reading";
 import { readAppsStatus } from "../../../observation/apps";
 import type { AppsDepth } from "../../../observation/apps";
 import { openWorkerDisks } from "../../../observation/workerDisks";
@@ -50,7 +51,7 @@ async function read(
     .mocked(openWorkerDisks)
     .mockReturnValue({ members, nodes: NODES, closed: () => undefined, findPaths });
   const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes: NODES }) };
-  const pool = { cluster: () => cluster, names: () => [], config: {} };
+  const pool = { cluster: () => cluster, names: () => [], closed: () => undefined, config: {} };
   const { signal } = new AbortController();
   const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
   const faults = statusOf({ apps }).findings.filter(({ severity }) => severity === "fault");
@@ -67,7 +68,7 @@ test.each([
   [DEPLOYMENTS, ["the workloads", DATA, BACKUP]],
   [VOLUMES, ["the claims", BACKUP]],
   ["ssh", ["the claims on kw1", BACKUP]],
-  [`${K8UP}/schedules`, ["the schedules of K8up", DATA, BACKUP]],
+  [`${K8UP}/schedules`, ["the backups of claims", DATA, BACKUP]],
   [`${K8UP}/snapshots`, ["the snapshots of K8up", DATA, BACKUP]],
   [`${K8UP}/prunes`, ["the prunes of K8up", DATA, BACKUP]],
   [`${K8UP}/backups`, ["the backups of K8up", DATA]],
@@ -85,5 +86,5 @@ test("an up without changes logs in to a worker only if a pod waits for its clai
 });
 
 test("a released volume without its directory is lost", async () => {
-  expect((await read({ phase: "Released" })).apps.lostVolumes).toEqual(["pvc-app0"]);
+  expect((await read({ phase: "Released" })).apps.lostVolumes).toEqual(asRead(["pvc-app0"]));
 });

@@ -1,5 +1,5 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
-import { statusOf } from "../../operations/status/statusOf";
+import { appsWith, statusOf } from "../../operations/status/statusOf";
 import { locateClaims } from "../../../../clients/apps/claims";
 import type { WorkerDisks } from "../../../../clients/apps/localData";
 import { listAllWorkloads } from "../../../../clients/apps/unready";
@@ -64,7 +64,7 @@ describe("the data of a local volume", () => {
   ])("is not called gone with a worker %s", async (_, exists, says) => {
     const disks = { members: { kw3: MEMBERS.kw3 }, ...(exists !== undefined && disk(exists)) };
     const claims = await claimsIn({ [VOLUMES]: [local("old")] }, disks);
-    const { text, isFine } = statusOf({ apps: { unready: [], claims } });
+    const { text, isFine } = statusOf({ apps: appsWith({ claims }) });
     expect({ text, isFine }).toEqual({ text: expect.stringMatching(says), isFine: false });
     expect(text).not.toMatch(/gone|start empty/);
   });

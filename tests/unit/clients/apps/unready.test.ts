@@ -57,6 +57,7 @@ test.each([
     {
       workload: "Deployment shop/web",
       namespace: "shop",
+      isDown: true,
       state: "0 of 1 pods are ready",
       cause: `pod web-5d8f-x: ${cause}`,
     },
@@ -110,6 +111,32 @@ test("waiting pods of other owners are named, unless they have ended", async () 
   ]);
   const ofCommit = await findWaitingApps(clusterWith(lists).objects, ["Pod blog/alone"]);
   expect(ofCommit).toMatchObject([{ workload: "Pod blog/alone" }]);
+});
+
+const ownedBy = (kind: string) => ({ ownerReferences: [{ kind, name: "db" }] });
+const starting = (metadata = {}) => pod("web", unscheduled, {}, metadata);
+
+test.each<[string, Record<string, object[]>, true | undefined]>([
+  ["a Deployment without a pod", { [DEPLOYMENTS]: [workload("web")] }, true],
+  [
+    "a rollout whose old pod serves",
+    { [DEPLOYMENTS]: [workload("web", { replicas: 2, readyReplicas: 1 })], [PODS]: [starting()] },
+    undefined,
+  ],
+  [
+    "an edit that its controller has not seen",
+    { [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 }, { generation: 2 })] },
+    undefined,
+  ],
+  ["the only pod of an operator", { [PODS]: [starting(ownedBy("Cluster"))] }, true],
+  [
+    "one of two pods of an operator",
+    { [PODS]: [starting(ownedBy("Cluster")), pod("db", READY, {}, ownedBy("Cluster"))] },
+    undefined,
+  ],
+  ["a Job that starts", { [PODS]: [starting(ownedBy("Job"))] }, undefined],
+])("whether an app is down: %s", async (_, lists, isDown) => {
+  expect((await unreadyIn(lists)).map((one) => one.isDown)).toEqual([isDown]);
 });
 
 test("ready pods may stay old", async () => {

@@ -12,6 +12,7 @@ import { StackHosts } from "../../../../operations/stack/stackHosts";
 import { contextOf } from "../../provider/context";
 import { END, logOf, step, urnOf } from "../plan/eventLog";
 import { place, pulumiPreviews, run, useStandIns } from "../../cli/standIns";
+import { appsWith } from "../status/statusOf";
 
 jest.mock("../../../../operations/deploy/appAddresses", () => ({
   ...jest.requireActual<object>("../../../../operations/deploy/appAddresses"),
@@ -151,10 +152,7 @@ describe("the faults of the stack", () => {
   const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
   test.each([
     ["FluxHandOver flux", fault],
-    [
-      "data of shop/data",
-      { kind: "survey", urn, survey: { apps: { unready: [], claims: [gone] } } },
-    ],
+    ["data of shop/data", { kind: "survey", urn, survey: { apps: appsWith({ claims: [gone] }) } }],
     [
       "disk of hv1",
       { kind: "survey", urn, survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },

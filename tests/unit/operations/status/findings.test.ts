@@ -1,13 +1,17 @@
 /** The list of findings: worse never looks better, and each cause is said once. */
 import fc from "fast-check";
+import { asRead, knownRows, knownValue } from "../../../../base/reading";
+import { unreadApps } from "../../../../observation/apps";
 import { listFaultsWithDrift } from "../../../../operations/plan/drift";
-import { knownRows } from "../../../../operations/stack/stack";
 import { listStackFindings } from "../../../../operations/status/findings/list";
-import { NOTHING_OBSERVED } from "../../../../operations/status/findings/observedStack";
+import {
+  NOTHING_OBSERVED,
+  tabulateStack,
+} from "../../../../operations/status/findings/observedStack";
 import type { ObservedStack } from "../../../../operations/status/findings/observedStack";
 import type { BackupCheckFault } from "../../../../clients/k8up/dailyCheck";
 import { hoursAgo } from "../../clients/k8up/objects";
-import { statusOf } from "./statusOf";
+import { appsWith, failedRead, statusOf } from "./statusOf";
 import { documented } from "../../../troubleshooting";
 
 const GIB = 1024 * 1024;
@@ -33,18 +37,21 @@ function healthyStack(): ObservedStack {
   const local = { size: "1Gi", storage: "local", copy: "no", data: "present" } as const;
   return {
     ...structuredClone(NOTHING_OBSERVED),
-    hypervisors: ["hv1", "hv2", "hv3"].map((name) => ({ ...host, name, state: "ok" })),
-    vms: Object.entries(PLACES).map(([name, hypervisor]) => ({ ...OK, ...vm, name, hypervisor })),
-    members: Object.keys(PLACES).map((name) => ({
-      ...member,
-      name,
-      role: name === "kc1" ? "controller" : "worker",
-    })),
+    hypervisors: asRead(["hv1", "hv2", "hv3"].map((name) => ({ ...host, name, state: "ok" }))),
+    vms: asRead(
+      Object.entries(PLACES).map(([name, hypervisor]) => ({ ...OK, ...vm, name, hypervisor })),
+    ),
+    members: asRead(
+      Object.keys(PLACES).map((name) => ({
+        ...member,
+        name,
+        role: name === "kc1" ? "controller" : "worker",
+      })),
+    ),
     disks: [diskWith(10, 90, 50)],
     clusterBackups: { backups: [backupOf(3)], unread: {} },
     backupDuty: { schedule: "daily", since: 0, members: {} },
-    apps: {
-      unready: [],
+    apps: appsWith({
       claims: [{ ...local, claim: "shop/data", place: "kw1", lostWith: ["hv1"] }],
       dailyCheck: {
         job: { created: hoursAgo(900), schedule: "17 5 * * *" },
@@ -61,7 +68,7 @@ function healthyStack(): ObservedStack {
         restoring: [],
         withFormerSnapshots: [],
       },
-    },
+    }),
   };
 }
 
@@ -86,9 +93,9 @@ function killHost(stack: ObservedStack, host: string): void {
   }
   if (host !== "hv1") return;
   const noApi = { condition: "unread" as const, reason: `no controller answers: ${reason}` };
-  for (const member of stack.members) set(member, { ...noApi, state: "unknown" });
+  for (const member of knownRows(stack.members)) set(member, { ...noApi, state: "unknown" });
   stack.others.push({ ...OK, ...noApi, resource: "Seed cilium", hypervisor: "" });
-  stack.apps = { unready: [], claims: [], unread: "no member is ready", isSkipped: true };
+  stack.apps = unreadApps({ ...failedRead("the apps", "no member is ready"), skipped: "no API" });
 }
 
 interface Harm {
@@ -104,7 +111,7 @@ const IN_API = ["hv1 dead"];
 const foundByCheck = (fault: BackupCheckFault): Harm => ({
   says: new RegExp(fault.cause),
   needsNone: IN_API,
-  add: ({ apps }) => apps?.dailyCheck?.result?.faults.push(fault),
+  add: ({ apps }) => knownValue(apps?.dailyCheck)?.result?.faults.push(fault),
 });
 
 const HARMS: Record<string, Harm> = {
@@ -135,22 +142,22 @@ const HARMS: Record<string, Harm> = {
   move: {
     says: /move of kw2 has not ended. It is down/,
     needsNone: ["hv2 dead"],
-    add: ({ vms }) => set(vms[2], { isMoving: true, running: false }),
+    add: ({ vms }) => set(knownRows(vms)[2], { isMoving: true, running: false }),
   },
   "data gone": {
     says: /data of 1 claim is gone/,
     needsNone: [...IN_API, "claims unread"],
-    add: ({ apps }) => set(apps?.claims[0], { data: "gone" }),
+    add: ({ apps }) => set(knownRows(apps?.claims)[0], { data: "gone" }),
   },
   "backup failed": {
     says: /backup in shop has failed/,
     needsNone: IN_API,
-    add: ({ apps }) => apps?.backups?.failed.push("shop"),
+    add: ({ apps }) => knownValue(apps?.backups)?.failed.push("shop"),
   },
   "backup overdue": {
     says: /blog\/db is overdue/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps?.backups?.claims, { "blog/db": { state: "overdue" } }),
+    add: ({ apps }) => set(knownValue(apps?.backups)?.claims, { "blog/db": { state: "overdue" } }),
   },
   "changed pack": foundByCheck({ kind: "damaged", cause: "pack 5f1c contains 2 errors" }),
   "wrong keys": foundByCheck({ kind: "store", cause: "the signature does not match" }),
@@ -159,7 +166,8 @@ const HARMS: Record<string, Harm> = {
   "second writer": {
     says: /another volume as shop\/data/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps?.backups?.claims["shop/data"], { foreign: hoursAgo(1) }),
+    add: ({ apps }) =>
+      set(knownValue(apps?.backups)?.claims["shop/data"], { foreign: hoursAgo(1) }),
   },
   "stray directory": {
     says: /kw1: \/var\/pvc-1, 2MiB, last write 2027-01-01 00:00/,
@@ -167,7 +175,7 @@ const HARMS: Record<string, Harm> = {
     needsNone: IN_API,
     add: ({ apps }) => {
       const found = { vm: "kw1", path: "/var/pvc-1", sizeKiB: 2048, lastWrite: "2027-01-01" };
-      set(apps, { strayDirectories: [found] });
+      set(apps, { strayDirectories: asRead([found]) });
     },
   },
   wiped: foundByCheck({ kind: "wiped", cause: "s3:nas/prod" }),
@@ -175,39 +183,81 @@ const HARMS: Record<string, Harm> = {
   "upload failed": {
     says: /quota exceeded/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps?.dailyCheck, { upload: { fault: "quota exceeded" } }),
+    add: ({ apps }) => set(knownValue(apps?.dailyCheck), { upload: { fault: "quota exceeded" } }),
   },
   "check stopped": {
     says: /No check of the backups has ended/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps?.dailyCheck?.result, { time: hoursAgo(31) }),
+    add: ({ apps }) => set(knownValue(apps?.dailyCheck)?.result, { time: hoursAgo(31) }),
   },
   "upkeep stopped": {
     says: /The upkeep of the backups fails/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps?.dailyCheck?.upkeep, { lastSuccess: hoursAgo(7) }),
+    add: ({ apps }) => set(knownValue(apps?.dailyCheck)?.upkeep, { lastSuccess: hoursAgo(7) }),
   },
   "claims unread": {
     says: /timed out/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps, { claims: [], unread: "timed out" }),
+    add: ({ apps }) => set(apps, { claims: failedRead("the claims", "timed out") }),
   },
   "Services unread": {
     says: /Not read: the Services/,
     needsNone: IN_API,
-    add: (stack) => set(stack, { servicesUnread: "forbidden" }),
+    add: (stack) => set(stack, { services: failedRead("the Services", "forbidden") }),
+  },
+  "a new field unread": {
+    says: /Not read: the future/,
+    add: (stack) => set(stack, { later: [{ deep: failedRead("the future", "no answer") }] }),
+  },
+  "PVC deleted": {
+    says: /The PVC shop\/files is deleted/,
+    needsNone: IN_API,
+    add: ({ apps }) =>
+      knownRows(apps?.terminatingClaims).push({ claim: "shop/files", hasVolume: true, pods: [] }),
+  },
+  "namespace stays": {
+    says: /The namespace wiki is deleted/,
+    severity: "warning",
+    needsNone: IN_API,
+    add: ({ apps }) =>
+      apps?.terminating.push(
+        asRead([{ kind: "Namespace", namespace: "", name: "wiki", cause: "" }]),
+      ),
+  },
+  "PVC without a backup": {
+    says: /Nothing backs up new\/data/,
+    needsNone: IN_API,
+    add: ({ apps }) => knownRows(apps?.unscheduled).push("new/data"),
+  },
+  "app down": {
+    says: /db: 0 of 1/,
+    severity: "warning",
+    needsNone: IN_API,
+    add: ({ apps }) =>
+      knownRows(apps?.unready).push({
+        workload: "db",
+        namespace: "a",
+        state: "0 of 1",
+        cause: "",
+        isDown: true,
+      }),
   },
   reboot: {
     says: /hv3 needs a reboot/,
     severity: "warning",
-    add: ({ hypervisors }) => set(hypervisors[2], { rebootRequired: true }),
+    add: ({ hypervisors }) => set(knownRows(hypervisors)[2], { rebootRequired: true }),
   },
   "app unready": {
-    says: /web: 0 of 1/,
+    says: /web: 1 of 2/,
     severity: "note",
     needsNone: IN_API,
     add: ({ apps }) =>
-      apps?.unready.push({ workload: "web", namespace: "a", state: "0 of 1", cause: "" }),
+      knownRows(apps?.unready).push({
+        workload: "web",
+        namespace: "a",
+        state: "1 of 2",
+        cause: "",
+      }),
   },
 };
 
@@ -220,14 +270,15 @@ test("a healthy stack has no finding", () => {
   expect(statusOf(healthyStack()).text).toContain("Daily check of the backups: good, 2h ago.");
 });
 
-test.each(Object.entries(HARMS))("%s is one finding, and the last line counts it", (_, harm) => {
+test.each(Object.entries(HARMS))("%s is one finding, and the last line counts it", (name, harm) => {
   const { severity = "fault" } = harm;
   const stack = healthyStack();
   harm.add(stack);
   const { findings, isFine, text } = statusOf(stack);
   expect(findings).toMatchObject([{ severity, cause: expect.stringMatching(harm.says) }]);
   expect([isFine, failsDrift(stack)]).toEqual([severity === "note", severity === "fault"]);
-  expect(text.split("\n").at(-1)).toContain(`1 ${severity}: `);
+  const verdict = name.endsWith(" unread") ? "^Not checked: \\w" : `1 ${severity}: \\w`;
+  expect(text.split("\n").at(-1)).toMatch(RegExp(verdict));
 });
 
 test.each([
@@ -279,7 +330,7 @@ test.each([
 
 test("a member that the check has missed counts as it is now", () => {
   const stack = healthyStack();
-  set(stack.members[2], { hostName: "worker-2" });
+  set(knownRows(stack.members)[2], { hostName: "worker-2" });
   foundByCheck({ kind: "member", member: "worker-2", cause: "down" }).add(stack);
   expect(statusOf(stack).findings).toEqual([]);
   killHost(stack, "hv2");
@@ -290,21 +341,71 @@ test("a stopped timer is one finding for the hosts and the store", () => {
   const stack = healthyStack();
   foundByCheck({ kind: "cluster", cause: "too old" }).add(stack);
   // An upload from a clock that was ahead has mended nothing.
-  set(stack.apps?.dailyCheck, { upload: { time: hoursAgo(-99), fault: "" } });
+  set(knownValue(stack.apps?.dailyCheck), { upload: { time: hoursAgo(-99), fault: "" } });
   expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("too old") }]);
   set(stack.clusterBackups, { backups: [backupOf(99)] });
   expect(statusOf(stack).findings).toMatchObject([{ cause: expect.stringContaining("overdue") }]);
 });
 
 test.each([
-  [1, [], "note"],
-  [1, [backupOf(999)], "note"],
-  [31, [], "fault"],
-])("an old cluster, %i hours after its backups were set up (%#)", (hours, backups, severity) => {
+  [1, [], "no recent backup.\nNone was found"],
+  [1, [backupOf(90 * 24)], "no recent backup.\nThe newest one is of"],
+  [31, [], "is overdue"],
+])("an old cluster, %i hours after its backups were set up (%#)", (hours, backups, cause) => {
   const stack = healthyStack();
   set(stack.clusterBackups, { backups });
-  set(stack.apps?.dailyCheck?.job, { created: hoursAgo(hours) });
-  expect(statusOf(stack).findings).toMatchObject([{ severity }]);
+  set(knownValue(stack.apps?.dailyCheck)?.job, { created: hoursAgo(hours) });
+  expect(statusOf(stack).findings).toMatchObject([
+    { severity: "fault", cause: expect.stringContaining(cause) },
+  ]);
+});
+
+test("the last line has what was found, and what was not checked", () => {
+  const stack = healthyStack();
+  for (const name of ["app unready", "Services unread"]) HARMS[name]?.add(stack);
+  expect(statusOf(stack).text).toMatch(/\n1 note: web. Not checked: the Services$/);
+});
+
+test("a PVC without a backup is said once, also if the daily check has found it", () => {
+  const stack = healthyStack();
+  HARMS["PVC without a backup"]?.add(stack);
+  foundByCheck({ kind: "unscheduled", claim: "new/data", cause: "no schedule" }).add(stack);
+  expect(statusOf(stack).findings).toMatchObject([{ object: "backups of new/data" }]);
+});
+
+test("up, which has no rows of hosts, says that the backups on one were not read", () => {
+  const unread = { hv1: "I/O error", hv2: "in maintenance" };
+  const { findings } = statusOf({ clusterBackups: { backups: [], unread } });
+  expect(findings).toMatchObject([{ object: "the backups on hv1" }]);
+});
+
+describe("with the clock of this machine two days ahead", () => {
+  const DAYS = 2 * 24 * 3600;
+  function findingsWith(...offsets: number[]) {
+    const hosts = offsets.map((clockOffsetSeconds, index) => {
+      return { host: `hv${index + 1}`, reason: "", remedy: "", orphans: [], clockOffsetSeconds };
+    });
+    const others = hosts.map(({ host }) => ({
+      ...OK,
+      resource: `Hypervisor ${host}`,
+      hypervisor: host,
+      condition: "drifted" as const,
+      drifted: ["verdicts.clock"],
+    }));
+    const { clockOffsetMs } = tabulateStack({ hosts, resources: [] });
+    const stack = { ...healthyStack(), others, clockOffsetMs };
+    return listStackFindings(stack, Date.now() + DAYS * 1000);
+  }
+
+  test("that is the only finding", () => {
+    const what = `The clock of this machine is ${DAYS} s ahead of that of hv1 and hv2.`;
+    expect(findingsWith(-DAYS, 2 - DAYS)).toMatchObject([{ severity: "fault", what }]);
+  });
+
+  test("hosts that disagree have their own findings", () => {
+    const objects = findingsWith(-DAYS, -100).map(({ object }) => object);
+    expect(objects.slice(0, 2)).toEqual(["Hypervisor hv1", "Hypervisor hv2"]);
+  });
 });
 
 test("the dead host of the only controller names what follows, and the backup that is left", () => {

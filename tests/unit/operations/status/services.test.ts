@@ -69,7 +69,7 @@ describe("status", () => {
 
   test("has nothing new without such a Service", async () => {
     const status = await statusWith({});
-    expect(status.text).toMatch(/^Members.*\n.*\nkw1.*\n\nEverything is as recorded.$/);
+    expect(status.text).toMatch(/^Members.*\n.*\nkw1.*\n\nNothing is down or at risk.$/);
     expect(status.services).toBeUndefined();
   });
 
@@ -118,7 +118,7 @@ describe("status", () => {
   ])("expects no node with %s", async (_, range, more) => {
     const { text, services } = await statusWith({ services: SERVING.services, ...more }, range);
     expect(services).toMatchObject([{ node: null, state: "assigned" }]);
-    expect(text).toContain("Everything is as recorded.");
+    expect(text).toContain("Nothing is down or at risk.");
   });
 
   test("says if the Services were not read, unless no member was read either", async () => {

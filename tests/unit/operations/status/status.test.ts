@@ -1,4 +1,5 @@
 /** What status, purge and doctor conclude, without hosts. */
+import { asRead } from "../../../../base/reading";
 import { selectOrphan, refuseRunningOrphan } from "../../../../operations/erase/purge";
 import { checkMinVersion } from "../../../../operations/setup/doctor/local";
 import { tabulateStack } from "../../../../operations/status/findings/observedStack";
@@ -181,9 +182,13 @@ describe("status", () => {
       stated("K0sNode", { role: "worker", k0sVersion: "1.36.3+k0s.2" }),
       ...["kw1", "kw1", "kw2"].map((vm) => stated("Volume", { vm, sizeMiB: 10240 })),
     ];
-    const status = of(resources, { room: { memoryMiB: 2600, diskMiB: 900 } });
+    const room = { memoryMiB: 2600, diskMiB: 900 };
+    const stack = tabulateStack({ hosts: [{ ...host, room }], resources });
     const fluxRevisions = [`main@sha1:${"a".repeat(40)}`];
-    const text = statusOf({ ...status, fluxRevisions }).text.replaceAll(/ +/g, " ");
+    const text = statusOf({ ...stack, fluxRevisions: asRead(fluxRevisions) }).text.replaceAll(
+      / +/g,
+      " ",
+    );
     expect(text).toContain("lab at https://192.0.2.20:6443\nFlux runs: main@sha1:aaaaaaaaaaaa\n");
     expect(text).toContain("hv1 2.5GiB 900MiB ok\n");
     expect(text).toContain("kw1 hv1 192.0.2.31 2 7GiB 20GiB running\n");
@@ -384,15 +389,17 @@ describe("doctor", () => {
 test("a drained host does not pass as all is well", () => {
   const fine = { condition: "ok", drifted: [], reason: "" };
   const { text, isFine } = statusOf({
-    hypervisors: [
+    hypervisors: asRead([
       { name: "hv2", state: "ok", failedChecks: [] },
       { name: "hv3", state: "in maintenance", failedChecks: [] },
-    ],
-    vms: [{ ...fine, name: "kw2", hypervisor: "hv2", address: "", running: true, stale: false }],
-    members: [{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }],
+    ]),
+    vms: asRead([
+      { ...fine, name: "kw2", hypervisor: "hv2", address: "", running: true, stale: false },
+    ]),
+    members: asRead([{ ...fine, name: "kw2", k0sVersion: "", role: "worker", state: "drained" }]),
   });
   expect(text).toMatch(
-    /undrain hv2\n\n.*hv3 .* not read.\n.*\n.* recover\n\nNo faults, but 2 notes: hv2, hv3$/,
+    /undrain hv2\n\n.*hv3 .* not read.\n.*\n.* recover\n\n1 note: hv2. Not checked: hv3$/,
   );
   expect(isFine).toBe(true);
 });

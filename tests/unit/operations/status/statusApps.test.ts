@@ -1,10 +1,11 @@
 /** What `status` says of apps, claims and backups. */
+import { asRead } from "../../../../base/reading";
 import { withObservedBackups } from "../../../../operations/stack/hostLoss/losses";
 import type { HostLoss } from "../../../../operations/stack/hostLoss/losses";
 import type { ObservedStack, VmStatus } from "../../../../operations/status/findings/observedStack";
 import type { ClaimStatus } from "../../../../clients/apps/claims";
-import type { AppsStatus } from "../../../../observation/apps";
-import { statusOf } from "./statusOf";
+import { appsWith, failedRead, statusOf } from "./statusOf";
+import type { AppValues } from "./statusOf";
 
 const LOCAL: ClaimStatus = {
   claim: "gitea/gitea-shared-storage",
@@ -41,8 +42,13 @@ const loss = (hypervisor: string): HostLoss => ({
   services: { addresses: "kept", names: [] },
 });
 
-const textOf = (apps: Partial<AppsStatus>, more: Partial<ObservedStack> = {}): string =>
-  statusOf({ apps: { unready: [], claims: [], ...apps }, ...more }, 80).text;
+type Apps = AppValues & { unread?: string };
+
+function textOf({ unread, ...values }: Apps, more: Partial<ObservedStack> = {}): string {
+  const apps = appsWith(values);
+  if (unread !== undefined) apps.claims = failedRead("the claims", unread);
+  return statusOf({ apps, ...more }, 80).text;
+}
 
 test("claims and losses are tables at 80 columns", () => {
   expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
@@ -59,30 +65,30 @@ test("claims and losses are tables at 80 columns", () => {
     "",
     "hv1 has the only copy of 1 claim: gitea/gitea-shared-storage",
     "",
-    "Everything is as recorded.",
+    "Nothing is down or at risk.",
   ]);
 });
 
 test("all is not well with a failing app, or with apps that were not read", () => {
-  const app = { workload: "Deployment a/b", namespace: "a", state: "0 of 1", cause: "no node" };
+  const app = { workload: "Deployment a/b", namespace: "a", state: "1 of 2", cause: "no node" };
   expect(textOf({ unready: [app] })).toMatch(
-    /^note Deployment a\/b: 0 of 1\n {2}no node\n\nNo faults, but 1 note: Deployment a\/b$/,
+    /^note Deployment a\/b: 1 of 2\n {2}no node\n\nNo faults, but 1 note: Deployment a\/b$/,
   );
-  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the apps.*\n +no route/);
+  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the claims\n +no route/);
 });
 
 test("nothing is called left over while the stack differs from its site file", () => {
   const orphans = [{ host: "hv1", kind: "VM", name: "added", text: "a running VM" }];
   const text = textOf(
     {},
-    { orphans, unfinished: [{ object: "site", what: "It differs.", remedy: "" }] },
+    { orphans, unfinished: [asRead([{ object: "site", what: "It differs.", remedy: "" }])] },
   );
   expect(text).toContain("the next up may take them over");
   expect(text).not.toContain("purge");
   expect(textOf({}, { orphans, withoutSiteFile: true })).toMatch(/First take over .* up\n.*purge/);
 });
 
-test.each<[string, Partial<AppsStatus>, boolean]>([
+test.each<[string, Apps, boolean]>([
   ["claims elsewhere", { claims: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
   ["a claim of that VM", { claims: [LOCAL] }, false],
   ["a claim of a former worker", { claims: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
@@ -117,7 +123,7 @@ test.each<[string, ClaimStatus["data"], boolean]>([
     reason: "",
   };
   const claims = [{ ...LOCAL, data, lostWith: [hypervisor] }];
-  const text = textOf({ claims }, { orphans, vms: [vm] });
+  const text = textOf({ claims }, { orphans, vms: asRead([vm]) });
   expect(text.includes("purge")).toBe(advisesPurge);
   expect(text).not.toContain("--erase");
 });
@@ -126,7 +132,7 @@ test("a claim whose data is gone is named, and no host has its only copy", () =>
   const text = textOf({ claims: [GONE, ON_CEPH] });
   expect(text).toMatch(/^gitea\/gitea-shared-storage +10Gi +gone /m);
   expect(text).toContain("is gone:\n  gitea/gitea-shared-storage: its directory is missing on kw1");
-  expect(text).not.toMatch(/only copy|Everything is as recorded|.{81}/);
+  expect(text).not.toMatch(/only copy|Nothing is down or at risk|.{81}/);
 });
 
 test.each([

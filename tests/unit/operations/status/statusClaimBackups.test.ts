@@ -5,7 +5,7 @@ import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../../contract/claimBac
 import { VOLUMES, clusterWith, volume } from "../../clients/apps/objects";
 import { hoursAgo, run, schedule, snapshot } from "../../clients/k8up/objects";
 import { parseCommandLine } from "../../cli/commandLine";
-import { statusOf } from "./statusOf";
+import { appsWith, statusOf } from "./statusOf";
 
 const CLAIM: ClaimStatus = {
   claim: "shop/data",
@@ -58,7 +58,7 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
     [VOLUMES]: [{ metadata, spec: {} }, ...(given.released ?? [])],
   });
   const backups = await observeClaimBackups(objects);
-  const apps = { unready: [], claims: [{ ...CLAIM, ...given.claim }], ...(backups && { backups }) };
+  const apps = appsWith({ claims: [{ ...CLAIM, ...given.claim }], backups });
   const { text, ...status } = statusOf({ apps });
   expect(text).toMatch(says);
   expect(status.isFine).toBe(isFine);
@@ -72,7 +72,6 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
 test.each<[string, Case, RegExp]>([
   ["a recent backup", {}, /no copy +3h ago\n\n/],
   ["no K8up", { schedules: [] }, /none\nNo backup of these claims/],
-  ["a new namespace", { schedules: [schedule("blog")], snapshots: [] }, /backup setup -n shop/],
   [
     "a new cluster",
     { snapshots: [], volumeHours: 1 },
@@ -171,14 +170,13 @@ test("a lost volume names the claims that K8up cannot mount with it", () => {
   const backups = { ...none, causes: {}, claims: { "shop/data": scheduled, "shop/db": scheduled } };
   const findings = (place: string) =>
     statusOf({
-      apps: {
-        unready: [],
+      apps: appsWith({
         backups,
         claims: [
           { ...CLAIM, ...GONE },
           { ...CLAIM, claim: "shop/db", place },
         ],
-      },
+      }),
     }).warnings;
   expect(findings("kw1").join()).toMatch(/shop\/data: .*\n.*cannot back up shop\/db/);
   expect(findings("kw2").join()).not.toContain("shop/db");

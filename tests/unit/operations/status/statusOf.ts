@@ -1,4 +1,7 @@
 /** What `status` makes of observations. */
+import { asRead } from "../../../../base/reading";
+import type { Reading, UnreadPart } from "../../../../base/reading";
+import type { AppsStatus } from "../../../../observation/apps";
 import { listStackFindings } from "../../../../operations/status/findings/list";
 import { NOTHING_OBSERVED } from "../../../../operations/status/findings/observedStack";
 import type { ObservedStack } from "../../../../operations/status/findings/observedStack";
@@ -7,6 +10,31 @@ import { statusText } from "../../../../operations/status/text";
 import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
 import type { Terminal } from "../../../../operations/terminal/terminal";
 import { withoutCommandMarks } from "../../../../contract/commands";
+
+export type AppValues = {
+  [Key in keyof AppsStatus]?: AppsStatus[Key] extends Reading<infer Value> ? Value : never;
+};
+
+/** The apps of a cluster in which each read has succeeded. */
+export const appsWith = (values: AppValues = {}): AppsStatus => ({
+  unready: asRead(values.unready ?? []),
+  claims: asRead(values.claims ?? []),
+  terminatingClaims: asRead(values.terminatingClaims ?? []),
+  terminating: [],
+  backups: asRead(values.backups),
+  unscheduled: asRead(values.unscheduled ?? []),
+  dailyCheck: asRead(values.dailyCheck),
+  mendedMembers: asRead(values.mendedMembers ?? []),
+  lostVolumes: asRead(values.lostVolumes ?? []),
+  strayDirectories: asRead(values.strayDirectories ?? []),
+  gaps: [],
+});
+
+export const failedRead = (part: string, reason: string): UnreadPart => ({
+  isRead: false,
+  part,
+  reason,
+});
 
 /** The JSON, and the `text` for a terminal of this width. */
 export function statusOf(observed: Partial<ObservedStack>, columns = 200, showsOwnership = false) {

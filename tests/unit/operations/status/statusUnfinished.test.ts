@@ -20,7 +20,7 @@ hypervisors:
 vms:
   web: { hypervisor: hv1, ip: 192.0.2.21, vcpu: 1, memory: 1GiB }
 `;
-const FINE = "Everything is as recorded.";
+const FINE = "Nothing is down or at risk.";
 
 const resource = (kind: string, name: string, inputs: object) => {
   return { urn: urnOf(kind, name), type: `microvm:index:${kind}`, inputs };
@@ -108,7 +108,7 @@ test("after a failed first up, it names the run and what is missing", async () =
 
 test("a killed run is a finding, and so is a history that cannot be read", async () => {
   writeFileSync(place("history"), "null");
-  await expectFinding(/The result of the last run was not read/);
+  await expectFinding(/Not read: the last run[^]*Not checked: the last run/);
   record([HOST, WEB], { pending_operations: [{ type: "updating" }] });
   await expectFinding(/The last run has not ended/);
 });
@@ -117,7 +117,7 @@ test.each([
   ["web:", "shop:", /not created: VM shop\n +Not in the site, but not removed: VM web\n/],
   ["1GiB", "2GiB", /With another size in the site: VM web/],
   ["vcpu: 1", "vcpu: 1, restart: now", /The site file has changed since the last up/],
-  ["vcpu: 1", "vcpu: many", /The site file was not compared: [^]*prod.yaml:7/],
+  ["vcpu: 1", "vcpu: many", /Not read: the site file[^]*prod.yaml:7/],
 ])("the edit of %s to %s is a finding", async (from, to, finding) => {
   writeFileSync(FILE, SITE.replace(from, to));
   await expectFinding(finding);

@@ -1,4 +1,5 @@
 /** How previews and `status` show new claims and released volumes. */
+import { asRead } from "../../../../../base/reading";
 import { renderFullPlanReport } from "../../../../../operations/plan/report/comment";
 import { tabulateStack } from "../../../../../operations/status/findings/observedStack";
 import { formatPlanSummary } from "../../../../../operations/plan/report/text";
@@ -6,7 +7,7 @@ import { makeStdioTerminal } from "../../../../../operations/terminal/terminal";
 import type { ReleasedVolume } from "../../../../../operations/stack/releasedVolumes";
 import type { ResourceStatus } from "../../../../../operations/stack/stackObserver";
 import { END, build, refresh, step, urnOf } from "../eventLog";
-import { statusOf } from "../../status/statusOf";
+import { appsWith, statusOf } from "../../status/statusOf";
 
 const TYPE = "VolumeRetention";
 const terminal = { ...makeStdioTerminal(), paint: (_: string, text: string): string => text };
@@ -58,13 +59,13 @@ describe("status", () => {
     };
     const released = [volume, { ...volume, name: "pvc-2", state: "reserved" } as const];
     const volumes = { released, uncovered: ["a/new"], unbound: ["a/pending"] };
-    const { text } = statusOf({ volumes });
+    const { text } = statusOf({ volumes: asRead(volumes) });
     expect(text).toMatch(/^RELEASED VOLUME +FORMER CLAIM +SIZE +AGE/m);
     expect(text).toMatch(/^pvc-1 +shop\/data +10Gi +3 days +3 hours ago\npvc-2 .* reserved /m);
     expect(text).toMatch(/reattach NAMESPACE\/CLAIM\n.*purge VOLUME\n.*a\/new\n.*a\/pending/);
 
-    const apps = { unready: [], claims: [], lostVolumes: ["pvc-1", "pvc-2"] };
-    const lost = statusOf({ volumes, apps }).text;
+    const apps = appsWith({ lostVolumes: ["pvc-1", "pvc-2"] });
+    const lost = statusOf({ volumes: asRead(volumes), apps }).text;
     expect(lost).toMatch(/no worker has.*\n {2}pvc-1 {2}shop\/data\n.*\n.*purge/);
     expect(lost).not.toContain("reattach");
   });
