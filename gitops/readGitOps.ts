@@ -168,7 +168,7 @@ async function readTree(
     const broken = awaitsBootstrap(gitOps, checkout, path) ? undefined : brokenBuildsText(read);
     if (broken !== undefined) throw new InputError(broken);
     refuseHiddenBootstrapEdits(gitOps, checkout, read.files ?? []);
-    const charts = await readChartPaths(read, checkout);
+    const charts = await readChartPaths(read, checkout, warn);
     const { objects } = read;
     const source = sync?.source.name ?? FLUX_SYNC;
     const others = read.repositories;

@@ -4,18 +4,21 @@ import { renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { cacheDirectory } from "../../base/cache";
 import { sha256 } from "../../base/hash";
+import { getOrCreate } from "../../contract/collections";
 import { unlessThrown } from "../../contract/errors";
 import { clampPath, lazyArtifactFile } from "../tree/artifact";
 import type { ArtifactFile, SourceFiles } from "../tree/artifact";
 import type { GitCheckout } from "../tree/checkout";
+import { FluxBuildError } from "../tree/commands";
 import { readIfBlob } from "../tree/gitFiles";
-import { ignoreMatcher, parseIgnorePatterns } from "../tree/ignore";
 import { isTrueAt, mapAt, textAt, textsAt } from "../tree/json";
 import { TreeLimitError } from "../tree/limits";
+import { isSame, objectLabel } from "../tree/objects";
 import { namespacedKey, plainObjects } from "../tree/settle";
 import { parseSourceRef } from "../tree/sources";
 import { readForFlux } from "../tree/unusable";
 import type { FluxTree } from "../tree/walk";
+import { PARSED_BY_HELM, findLeftOutFiles, helmIgnoreMatcher } from "./leftOutFiles";
 
 /**
  * A directory in which Helm finds the chart at `path` as Flux gets it. That is the chart's own
@@ -34,10 +37,10 @@ export function chartDirectoryForHelm(checkout: GitCheckout, path: string): stri
   for (const name of onDisk.filter((one) => /^charts\/[^/]+\.tgz$/.test(one) && !files.has(one))) {
     files.set(name, lazyArtifactFile(own, name));
   }
-  const isSame =
+  const hasSameFiles =
     onDisk.every((name) => files.has(name)) &&
     [...files].every(([name, { blob }]) => blob === undefined || readIfBlob(join(own, name), blob));
-  return isSame ? own : copyToCache(files);
+  return hasSameFiles ? own : copyToCache(files);
 }
 
 /** The name is a hash of the content, so that a preview and its `up` have the same path. */
@@ -63,25 +66,39 @@ function copyToCache(files: ReadonlyMap<string, ArtifactFile>): string {
 
 /**
  * The paths of the charts and values that the tree installs from the repository. Throws a
- * FluxBuildError if Flux cannot use one of their files.
+ * FluxBuildError if Flux lacks or cannot use one of their files, and warns if that is in doubt.
  */
-export async function readChartPaths(tree: FluxTree, checkout: GitCheckout): Promise<string[]> {
+export async function readChartPaths(
+  tree: FluxTree,
+  checkout: GitCheckout,
+  warn: (text: string) => void,
+): Promise<string[]> {
   const users = tree.objects.filter(({ kind }) => kind === "HelmRelease" || kind === "HelmChart");
   const paths: string[] = [];
-  let artifact: SourceFiles | undefined;
+  const sources = await plainObjects(tree.objects.filter(({ kind }) => kind === "GitRepository"));
+  const artifacts = new Map<string, SourceFiles>();
+  const warnings = new Set<string>();
   for (const { one, object } of await plainObjects(users)) {
     const spec = mapAt(object, "spec", ...(one.kind === "HelmRelease" ? ["chart", "spec"] : []));
     const source = parseSourceRef(spec["sourceRef"], one.namespace);
     const isOwn =
       source.kind === "GitRepository" && tree.repositories?.includes(namespacedKey(source));
     if (isOwn !== true || isTrueAt(object, "spec", "suspend")) continue;
-    artifact ??= checkout.artifact({});
+    const stated = sources.find((other) => isSame(other.one, source));
+    const ignore = textAt(stated?.object, "spec", "ignore");
+    const artifact = getOrCreate(artifacts, ignore, () => checkout.artifact({ ignore }));
     const chart = clampPath(textAt(spec, "chart"));
     // A chart can also be one archive.
     const named = [chart, ...textsAt(spec, "valuesFiles").map(clampPath)];
     const isNew = !paths.includes(chart);
     paths.push(...named);
-    const files = named.flatMap((path) => artifact?.files.get(path) ?? []);
+    for (const { path, isCertain } of findLeftOutFiles(spec, checkout, artifact)) {
+      const reads = `${objectLabel(one)} ${isCertain ? "needs" : "may need"}`;
+      const what = `${reads} ${path}, which ${artifact.whyAbsent(path)}`;
+      if (isCertain) throw new FluxBuildError(what);
+      warnings.add(`${what}. If the chart does not use it, list it in its .helmignore`);
+    }
+    const files = named.flatMap((path) => artifact.files.get(path) ?? []);
     if (isNew) files.push(...renderedFiles(new Map(artifact.below(chart))));
     for (const file of files) {
       try {
@@ -92,19 +109,15 @@ export async function readChartPaths(tree: FluxTree, checkout: GitCheckout): Pro
       }
     }
   }
+  for (const text of warnings) warn(text);
   return paths;
 }
 
-/** Helm parses these. Any other file of a chart reaches a release only through `.Files`. */
-const PARSED =
-  /(^|\/)(Chart\.yaml$|values\.(yaml|schema\.json)$|templates\/|crds\/|charts\/[^/]+$)/;
-
 function renderedFiles(chart: ReadonlyMap<string, ArtifactFile>): ArtifactFile[] {
-  const ignored = chart.get(".helmignore")?.read().toString() ?? "";
-  const excluding = ignoreMatcher(parseIgnorePatterns(ignored, ".helmignore"));
-  const kept = [...chart].filter(([name]) => ignored === "" || !excluding(name));
+  const isIgnored = helmIgnoreMatcher(chart.get(".helmignore"));
+  const kept = [...chart].filter(([name]) => !isIgnored(name));
   const usesFiles = kept.some(
     ([name, { read }]) => name.includes("templates/") && unlessThrown(read)?.includes(".Files"),
   );
-  return kept.filter(([name]) => usesFiles || PARSED.test(name)).map(([, file]) => file);
+  return kept.filter(([name]) => usesFiles || PARSED_BY_HELM.test(name)).map(([, file]) => file);
 }

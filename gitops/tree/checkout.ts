@@ -141,7 +141,8 @@ export class GitCheckout {
       if (file === undefined) return this.whyNotListed(path);
       const source = excluding(file)?.source;
       if (source !== undefined) {
-        return `is excluded by ${source}; include it again with the pattern !/${path}`;
+        const place = source.startsWith("spec.ignore") ? "spec.ignore" : SOURCE_IGNORE_FILE;
+        return `is excluded by ${source}; include it again with the pattern !/${path} in ${place}`;
       }
       return recurseSubmodules || this.submoduleOf(file) === undefined
         ? "is not in sparseCheckout of the GitRepository; add it there"

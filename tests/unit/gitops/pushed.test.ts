@@ -69,7 +69,8 @@ async function plan(root: string, more: Partial<GitOpsInput> = {}, meanwhile = "
     seeds: [],
     ...more,
   };
-  const options = { warn: jest.fn(), isOffline: true };
+  const warnings: string[] = [];
+  const options = { warn: (text: string) => void warnings.push(text), isOffline: true };
   const read = await loadGitOps(site, new Map(), {}, simplePrograms(), options);
   const { source, reading, seeds } = read;
   if (source === undefined || reading === undefined) throw new Error("the tree was not read");
@@ -78,7 +79,7 @@ async function plan(root: string, more: Partial<GitOpsInput> = {}, meanwhile = "
   const submodules = await readFluxSubmodules(site, read, state);
   const faults = [...state.faults, ...(submodules?.faults ?? [])];
   const applied = reading.tree.objects.filter(({ origin }) => origin.file.startsWith("apps/"));
-  return { ...state, ...source, faults, seeds, apps: applied.map(({ name }) => name) };
+  return { ...state, ...source, faults, warnings, seeds, apps: applied.map(({ name }) => name) };
 }
 
 const HIDE = "git update-index --assume-unchanged";
@@ -203,6 +204,61 @@ test("a file in LFS is refused only if Flux can read it", async () => {
   await expect(plan(root)).rejects.toThrow("manual.pdf is in Git LFS");
   sh(root, "echo '*.pdf' >chart/.helmignore; commit");
   expect((await plan(root)).faults).toEqual([]);
+});
+
+describe("a file of a chart that Flux leaves out", () => {
+  const GET = '{{ .Files.Get "logo.png" | b64enc }}';
+  const template = (text: string, chart = "chart"): string =>
+    `mkdir -p ${chart}/templates; touch ${chart}/logo.png; echo '${text}' >${chart}/templates/a.yaml`;
+  const warningsAfter = async (script: string): Promise<string[]> => {
+    const { warnings } = await plan(repositoryAfter(`${script}; commit`));
+    return warnings.filter((text) => text.includes("HelmRelease flux-system/db"));
+  };
+
+  test.each([
+    ["a template reads it", template(GET), "chart/logo.png"],
+    ["it is in valuesFiles", "echo more.yaml >.sourceignore", "more.yaml"],
+    ["it is Chart.yaml", "echo Chart.yaml >.sourceignore", "chart/Chart.yaml"],
+  ])("is refused if %s, and the remedy works", async (_, script, file) => {
+    const root = repositoryAfter(`${script}; commit`);
+    const refusal = plan(root);
+    await expect(refusal).rejects.toThrow(`flux-system/db needs ${file}, which is excluded by`);
+    await expect(refusal).rejects.toThrow(`with the pattern !/${file}`);
+    sh(root, `echo '!/${file}' >>.sourceignore; commit`);
+    expect((await plan(root)).warnings.join()).not.toContain(file);
+  });
+
+  const dependency = `echo 'dependencies: [repository: "file://../base"]' >>chart/Chart.yaml`;
+
+  test.each([
+    ["a branch reads it", template(`{{ if .Values.logo }}${GET}{{ end }}`), "chart/logo.png"],
+    ["a pattern may match it", template('{{ (.Files.Glob "*").AsSecrets }}'), "chart/logo.png"],
+    ["a subchart reads it", template(GET, "chart/charts/a"), "chart/charts/a/logo.png"],
+    ["a dependency reads it", `${template(GET, "base")}; ${dependency}`, "base/logo.png"],
+    ["it is a template", "echo map.yaml >.sourceignore", "chart/templates/map.yaml"],
+    [
+      "it is the archive of a subchart",
+      "mkdir chart/charts; touch chart/charts/a.tgz; echo '*.tgz' >.sourceignore",
+      "chart/charts/a.tgz",
+    ],
+  ])("gets a warning if %s", async (_, script, file) => {
+    expect(await warningsAfter(script)).toEqual([expect.stringContaining(`may need ${file}, `)]);
+  });
+
+  test("is not refused if the patterns of the source replace the defaults", async () => {
+    const spec = { url: "http://gitea-http/platform/cluster", ignore: "*.md" };
+    const source = JSON.stringify(objectOf("GitRepository", "flux-system", { spec }));
+    const root = repositoryAfter(`${template(GET)}; echo '${source}' >cluster/git.yaml; commit`);
+    expect((await plan(root, { flux: undefined })).warnings.join()).not.toContain("logo.png");
+  });
+
+  test.each([
+    ["no template reads a file", "touch chart/icon.png"],
+    ["a template reads another file", template('{{ .Files.Get "manual.pdf" }}')],
+    ["Helm ignores it", `${template('{{ .Files.Glob "*" }}')}; echo '*.png' >chart/.helmignore`],
+  ])("is not named if %s", async (_, script) => {
+    expect(await warningsAfter(`${script}; touch chart/.gitignore`)).toEqual([]);
+  });
 });
 
 test("a seed gets the chart and the values of the commit", async () => {
