@@ -1,4 +1,7 @@
-/** Finds what Flux could not decrypt. Recipients are plain text, so sops never runs. */
+/**
+ * Finds what Flux has no key for. Recipients are plain text, so sops never runs.
+ * forecast/encryptedFiles.ts decrypts the files that a commit changes.
+ */
 import { ageKeyOf, isAgePublicKey, parseAgeIdentity } from "../contract/age";
 import { pulumiCommand } from "../contract/commands";
 import { derivePublicKey } from "../contract/guestKey";
@@ -70,11 +73,16 @@ function keyringsOf({ ageKey, bootstrap }: Keys): Map<string, Keyring> {
   return keyrings;
 }
 
-function keyringOf(name: string, text: string): Keyring {
+/** The public keys of the private age keys in the text of a key file. */
+export function ageRecipientsOf(text: string): string[] {
   const secrets = text.split("\n").flatMap((line) => parseAgeIdentity(line.trim()) ?? []);
+  return secrets.map((secret) => ageKeyOf(derivePublicKey("x25519", Buffer.from(secret))));
+}
+
+function keyringOf(name: string, text: string): Keyring {
   return {
     name,
-    recipients: secrets.map((secret) => ageKeyOf(derivePublicKey("x25519", Buffer.from(secret)))),
+    recipients: ageRecipientsOf(text),
     hasOthers: /^AGE-(PLUGIN|SECRET-KEY-PQ)-/m.test(text),
   };
 }

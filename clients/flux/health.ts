@@ -29,6 +29,13 @@ type Verdict = Omit<Trouble, "title">;
 const WAITING = ["DependencyNotReady", "HealthCheckCanceled", "SourceNotReady", "NoSourceArtifact"];
 const MAX_CAUSE_LENGTH = 500;
 
+/** Flux has these errors only after it has opened the key of a file, or before it looks for one. */
+const DAMAGED_FILE = /error decrypting sops tree|failed to (load|emit) encrypted/;
+
+export const REPAIR_SOPS_FILE_REMEDY =
+  "Take the last working version of the encrypted file from Git, repeat your change with " +
+  `sops edit FILE, and commit: ${DOCS}/gitops.md#edit-an-encrypted-file`;
+
 /** Lists what is suspended, failing or late. Commits in `equal` have the same GitOps tree. */
 export function fluxTroubles(view: FluxView, equal: ReadonlySet<string> = new Set()): Trouble[] {
   return [...view.values()]
@@ -136,6 +143,7 @@ function remedyOf(part: Part, cause: string): string {
   if (part.kind === "HelmRelease") {
     return `Correct its chart or values, and commit. For another cause, run ${retry} --reset.`;
   }
+  if (DAMAGED_FILE.test(cause)) return REPAIR_SOPS_FILE_REMEDY;
   if (/decrypt|"sops-age" not found/.test(cause)) {
     return (
       "The Secret in its spec.decryption must have a key for each encrypted file: " +

@@ -10,7 +10,7 @@
  * `label` is NAMESPACE/NAME of a Kustomization. `draft.unread` lists what the preview cannot tell.
  */
 import { isDeepStrictEqual } from "node:util";
-import { ApiFailure } from "../../clients/kube/failure";
+import { ApiFailure, isNamespaceEnding } from "../../clients/kube/failure";
 import { plural, shortList } from "../../contract/plural";
 import type { Build } from "../tree/build";
 import { isTrueAt, textAt } from "../tree/json";
@@ -28,6 +28,7 @@ import {
   CRD,
   HELM_RELEASE,
   KUSTOMIZE,
+  NAMESPACE_KIND,
   RESOURCE_SET,
   isDataKind,
   idOf,
@@ -40,12 +41,13 @@ import {
 } from "./inventory";
 import type { Ref } from "./inventory";
 import { isReleaseDiff, helmReleaseChanges, liveTreeVersion, whyHelmReinstalls } from "./releases";
+import { isBeingDeleted, warnOfPendingDeletion } from "./terminating";
 
 /** Limits the time of a preview: each dry run costs two requests. */
 export const MAX_DRY_RUNS = 100;
 const MAX_MESSAGE_LENGTH = 300;
 
-export const OBJECT_REMEDY =
+const OBJECT_REMEDY =
   "Correct the object. If the field cannot change, add an object with a new name, and move any " +
   "data to it before you remove the old one";
 
@@ -238,6 +240,7 @@ async function recordChange(
 ): Promise<void> {
   const { label, ref, content, from } = one;
   const { found, result } = answer ?? {};
+  if (found !== undefined && isBeingDeleted(found)) warnOfPendingDeletion(draft, found);
   const exists = found !== undefined || (result === undefined && from !== undefined);
   if (exists && (isCreateOnly(content.object) || isIgnoredByFlux(found ?? {}))) return;
   const fields = detailsOf(one, answer).toSorted(
@@ -245,17 +248,14 @@ async function recordChange(
   );
   const details = exists ? [...(await recordHelmEffects(draft, one)), ...fields] : [];
   if (result instanceof ApiFailure) {
-    const said = safeMessageOf(one, result);
     if (found !== undefined && isForced(one, found) && isImmutable(result)) {
+      const said = safeMessageOf(one, result);
       draft.add(label, "delete", ref, [`force creates it again: ${said}`, ...details]);
       return cascade(draft, ref, { by: label, within: [], how: "replaces" });
     }
     details.unshift("the API server refuses this");
     draft.refused.set(label, objectLabel(ref));
-    const why = `the API server refuses ${objectLabel(ref)}: ${said}`;
-    if (isCertainRefusal(draft, one, result))
-      draft.invalid.push(`Kustomization ${label} will fail, because ${why}`);
-    else draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${OBJECT_REMEDY}`);
+    if (!isBeingDeleted(found)) await explainRefusal(draft, one, result);
   } else if (found !== undefined && result !== undefined) {
     await forecastScaleDown(draft, label, found, result);
   }
@@ -269,6 +269,27 @@ async function recordChange(
   else if (owner === "") draft.add(label, "change", ref, ["Flux takes it over", ...details]);
   else if (owner !== label) draft.add(label, "move", ref, [`from ${owner ?? ""}`, ...details]);
   else if (details.length > 0) draft.add(label, "change", ref, details);
+}
+
+/** Records why the API server has refused a dry run: as a warning, or as a certain failure. */
+async function explainRefusal(
+  draft: FluxDraft,
+  one: ChangeCandidate,
+  failure: ApiFailure,
+): Promise<void> {
+  const { label, ref } = one;
+  if (isNamespaceEnding(failure)) {
+    const found = await draft.live.get({ ...NAMESPACE_KIND, namespace: "", name: ref.namespace });
+    if (found !== undefined) warnOfPendingDeletion(draft, found);
+    return;
+  }
+  const why = `the API server refuses ${objectLabel(ref)}: ${safeMessageOf(one, failure)}`;
+  if (isCertainRefusal(draft, one, failure)) {
+    const what = `Kustomization ${label} will fail, because ${why}`;
+    draft.invalid.push({ what, remedy: `${OBJECT_REMEDY}.` });
+  } else {
+    draft.warnings.push(`Kustomization ${label} may fail, because ${why}. ${OBJECT_REMEDY}`);
+  }
 }
 
 /**

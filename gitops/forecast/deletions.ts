@@ -252,6 +252,7 @@ export async function cascade(draft: FluxDraft, ref: Ref, outer: DeletionCause):
   if (visited.has(visit)) return;
   visited.add(visit);
   draft.deleted.add(id);
+  draft.touched.set(id, { by: cause.by, ref });
   const inner = { ...cause, within: [...cause.within, ref] };
   const recordLoss = (remark = ""): void => {
     draft.losses.set(id, { ...cause, ref, remark });

@@ -7,6 +7,7 @@
  */
 import { isApiOutage } from "../../clients/kube/failure";
 import { getOrCreate } from "../../contract/collections";
+import type { FaultAndRemedy } from "../../contract/faults";
 import type { FluxAction, FluxChange } from "../../contract/fluxPlan";
 import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
@@ -23,8 +24,8 @@ export interface DeletionCause {
   by: string;
   /** The objects with which it goes, the outermost first. */
   within: Ref[];
-  /** What the Kustomization does to the outermost one. */
-  how: "deletes" | "reinstalls" | "replaces" | "scales down";
+  /** What the Kustomization does to the outermost one. `rolls`: a change that can end a pod. */
+  how: "deletes" | "reinstalls" | "replaces" | "scales down" | "rolls";
   /** Names what in the new tree still needs the object. If set, a loss is an accident. */
   neededBy?: string | undefined;
   /** It depends on the order in which Flux reconciles. */
@@ -37,10 +38,18 @@ export interface ForecastLoss extends DeletionCause {
   remark?: string;
 }
 
+/** An object that the Kustomization `by` creates, changes or deletes. */
+export interface TouchedObject {
+  by: string;
+  ref: Ref;
+}
+
 export class FluxDraft {
   /** By Kustomization, and by the id of the object. */
   readonly changes = new Map<string, Map<string, FluxChange>>();
   readonly losses = new Map<string, ForecastLoss>();
+  /** By id. Also those that go with another one. */
+  readonly touched = new Map<string, TouchedObject>();
   /** Ids of all objects that go. */
   readonly deleted = new Set<string>();
   /** Every way in which data goes that the new tree needs. Each has its own remedy. */
@@ -51,8 +60,8 @@ export class FluxDraft {
   readonly refused = new Map<string, string>();
   /** Kustomization -> an object that it refers to, and that will not exist. */
   readonly lacking = new Map<string, string>();
-  /** The objects that the API server refuses whatever else the commit changes, with its reason. */
-  readonly invalid: string[] = [];
+  /** What Flux cannot apply, whatever else the commit changes. */
+  readonly invalid: FaultAndRemedy[] = [];
   readonly warnings: string[] = [];
   /** What the forecast cannot tell, each with the reason. */
   readonly unread: string[] = [];
@@ -137,6 +146,7 @@ export class FluxDraft {
   add(label: string, action: FluxAction, ref: Ref, details: readonly string[] = []): void {
     const all = getOrCreate(this.changes, label, () => new Map<string, FluxChange>());
     if (all.get(idOf(ref))?.action === "delete") return;
+    if (action !== "abandon") this.touched.set(idOf(ref), { by: label, ref });
     all.set(idOf(ref), { action, object: objectLabel(ref), details: details.filter(Boolean) });
   }
 

@@ -9,7 +9,8 @@
  *    Flux will prune it. accidents.ts finds that `web` still mounts it.
  * 3. applications.ts sends `web` to the API server as a dry run, and records the new image.
  * 4. deadEnds.ts looks for references to missing objects, and emptyClaims.ts for new claims whose
- *    data an earlier claim has left behind.
+ *    data an earlier claim has left behind. terminating.ts looks for deleted claims that go with
+ *    the pod of `web`, and encryptedFiles.ts for files that Flux cannot decrypt.
  * 5. retention.ts tells whether the volume of `data` outlives the claim.
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
@@ -29,9 +30,11 @@ import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
 import { forecastPrune, pruneEarly } from "./deletions";
 import { FluxDraft } from "./draft";
 import { warnOfEmptyPvcs } from "./emptyClaims";
+import { verifyEncryptedFiles } from "./encryptedFiles";
 import { KUSTOMIZATION, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
 import { LiveCluster } from "./live";
 import { judgeLosses } from "./retention";
+import { forecastTerminatingPvcs } from "./terminating";
 import { secretMask, buildFluxPlan, dataLossRefusal, invalidObjectRefusal } from "./verdict";
 import { buildTreeVersions } from "./versions";
 import type { GitDelivery, FluxTreeReading, TreeVersions } from "./versions";
@@ -93,6 +96,8 @@ export async function forecast(
   forecastRaceChanges(draft, early);
   await warnOfBrokenRefs(draft, reading);
   await warnOfEmptyPvcs(draft, candidates);
+  await forecastTerminatingPvcs(draft);
+  await verifyEncryptedFiles(draft, candidates, reading);
   draft.warnings.push(...hintAtNewManifests(versions));
   const losses = await judgeLosses(draft, delivery);
   const mask = secretMask(draft);

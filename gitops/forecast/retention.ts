@@ -11,6 +11,7 @@ import { isEphemeralPvc } from "./claims";
 import type { FluxDraft, ForecastLoss } from "./draft";
 import { PVC_KIND, PV_KIND, idOf, isKind } from "./inventory";
 import type { Ref } from "./inventory";
+import { isBeingDeleted } from "./terminating";
 import type { GitDelivery } from "./versions";
 
 interface Retention {
@@ -45,8 +46,7 @@ async function retentionOf(draft: FluxDraft, ref: Ref, delivery: GitDelivery): P
   const storage = draft.deleted.has(idOf(key)) ? key : deletedStorageOf(draft, volume);
   if (storage !== undefined) return { data: "lost", storage };
   // A volume that somebody has deleted ends with its claim, whatever its policy is.
-  const isEnding = textAt(volume, "metadata", "deletionTimestamp") !== "";
-  if (isBound && (found === undefined || isEnding)) return { data: "lost" };
+  if (isBound && (found === undefined || isBeingDeleted(volume))) return { data: "lost" };
   // Flux restores the policy of a volume that the tree states.
   const stated = draft.wanted.get(idOf(key)) ?? [];
   if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };

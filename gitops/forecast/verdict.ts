@@ -11,7 +11,6 @@ import { kubeKey, objectLabel } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 import type { Unread } from "../tree/walk";
 import { findUnreadNewOwner } from "./accidents";
-import { OBJECT_REMEDY } from "./applications";
 import { isVersionBump } from "./details";
 import type { DeletionCause, FluxDraft, ForecastLoss } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE_KIND, idOf, isKind } from "./inventory";
@@ -94,6 +93,7 @@ export function buildFluxPlan(
  */
 function causeOf({ by, within, how }: DeletionCause): string {
   if (within.length === 0) return `Kustomization ${by} ${how} it`;
+  if (how === "rolls") return `Kustomization ${by} changes ${within.map(objectLabel).join()}`;
   return `with ${within.map(objectLabel).reverse().join(" of ")}, which Kustomization ${by} ${how}`;
 }
 
@@ -134,6 +134,8 @@ export function dataLossRefusal(draft: FluxDraft, delivery: GitDelivery): string
     if (loss.neededBy !== undefined) {
       return { loss, why: `The new tree has ${loss.neededBy}`, remedy: remedyOf(loss) };
     }
+    // No Kustomization can take over a PVC that is Terminating.
+    if (loss.how === "rolls") return [];
     const taker = findUnreadNewOwner(draft, loss);
     if (taker === undefined) return [];
     const why = `Kustomization ${taker.kustomization} was not read, and may still have it`;
@@ -152,7 +154,7 @@ export function dataLossRefusal(draft: FluxDraft, delivery: GitDelivery): string
   ].join("\n");
 }
 
-/** The error that stops a commit with an invalid object. Undefined if it has none. */
+/** The error that stops a commit with an invalid object or file. Undefined if it has none. */
 export function invalidObjectRefusal(
   { invalid }: FluxDraft,
   delivery: GitDelivery,
@@ -160,8 +162,8 @@ export function invalidObjectRefusal(
   if (invalid.length === 0) return undefined;
   return [
     `Flux cannot apply this commit. ${consequenceOf(delivery)}.`,
-    ...invalid.map((line) => `  ${line}`),
-    `${OBJECT_REMEDY}.`,
+    ...invalid.map(({ what }) => `  ${what}`),
+    ...new Set(invalid.map(({ remedy }) => remedy)),
   ].join("\n");
 }
 

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
+import { errorText } from "../../contract/errors";
 import { CommandError, MissingProgram } from "./commands";
 import type { CommandRunner } from "./commands";
 import { checkYamlLimits, parseGoYaml } from "./goYaml";
@@ -15,6 +16,12 @@ type Format = "json" | "yaml" | "dotenv" | "binary";
 
 /** Prefix of what sops adds to a dotenv file. */
 const METADATA = "sops_";
+
+/** sops has a key for the file, but cannot decrypt one of its values. Neither can Flux. */
+export class DamagedSopsFile extends CommandError {}
+
+/** What sops prints for such a value. For a number in plain text, it panics. */
+const DAMAGED = /^Error decrypting tree|^panic: .*\bTree\.Decrypt\b/ms;
 
 export interface Sops {
   run: CommandRunner;
@@ -145,6 +152,18 @@ export async function decrypt(sops: Sops, object: JsonMap): Promise<JsonMap> {
   return { ...object, data };
 }
 
+/**
+ * Decrypts a file, and discards the result. Rejects with a DamagedSopsFile if it is one. As in
+ * Flux, each document of YAML can have its own key, or none.
+ */
+export async function verifySopsFile(sops: Sops, text: string): Promise<void> {
+  for (const document of text.split(/^---(?=\s)/m)) {
+    const format = formatOf(document);
+    if (format === "yaml") checkYamlLimits(document);
+    if (format !== undefined) await runSops(sops, document, format, format);
+  }
+}
+
 /** The data of a Secret, after the lines of an encrypted file were decrypted. */
 async function withPlainLines(sops: Sops, object: JsonMap): Promise<JsonMap> {
   const data = mapAt(object, "data");
@@ -180,6 +199,10 @@ function runSops({ run, ageKey }: Sops, text: string, from: Format, to: Format):
     const formats = ["--input-type", from, "--output-type", to];
     const args = ["--decrypt", "--ignore-mac", ...formats, fileOf("encrypted", text)];
     const environment = ageKey !== undefined && { SOPS_AGE_KEY_FILE: fileOf("age.key", ageKey) };
-    return run("sops", args, { environment: { ...environment } });
+    return run("sops", args, { environment: { ...environment } }).catch((error: unknown) => {
+      if (!DAMAGED.test(errorText(error))) throw error;
+      // The message of sops would quote a value that was added in plain text.
+      throw new DamagedSopsFile("an entry was renamed, added or edited without sops");
+    });
   });
 }

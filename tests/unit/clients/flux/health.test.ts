@@ -99,3 +99,15 @@ test("while claims await their data, a health check is no trouble, but a failed 
   env.restore();
   expect(troubles).toMatchObject([{ title: "Kustomization n/broken" }]);
 });
+
+test.each([
+  ["error decrypting sops tree: Error walking tree: Could not decrypt value", "sops edit FILE"],
+  ["failed to emit encrypted JSON file as decrypted JSON: interface conversion", "sops edit FILE"],
+  ["failed to load encrypted JSON data: No keys found in file", "sops edit FILE"],
+  ["cannot get sops data key: Error getting data key: 0 successful groups", "must have a key"],
+])("the remedy for a Secret with: %s", (cause, remedy) => {
+  const message = `decryption failed for 'a': failed to decrypt and format 'n/a' Secret data: ${cause}`;
+  const conditions = [{ type: "Ready", status: "False", reason: "BuildFailed", message }];
+  const view = indexFluxObjects([source, part("Kustomization", "apps", { conditions })]);
+  expect(fluxTroubles(view).map((one) => one.remedy)).toEqual([expect.stringContaining(remedy)]);
+});

@@ -21,6 +21,7 @@ import {
 import type { KubeKind } from "../../../../gitops/forecast/inventory";
 import type { GitDelivery, FluxTreeReading } from "../../../../gitops/forecast/versions";
 import type { Build } from "../../../../gitops/tree/build";
+import type { CommandRunner } from "../../../../gitops/tree/commands";
 import { helmMerge, textAt } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
 import { asTreeObject } from "../../../../gitops/forecast/versions";
@@ -72,7 +73,11 @@ export interface Setting {
   releases?: Record<string, JsonMap[]>;
   /** The answer of the API server to each dry run. Default: the object. */
   refusal?: ApiFailure;
+  /** The API server fails for these paths. */
+  failing?: RegExp;
   delivery?: Partial<GitDelivery>;
+  /** The key of the stack, and what runs sops and Git. */
+  sops?: { ageKey: string; command: CommandRunner };
   /** Others have installed Flux with this root, and the tree has this path. */
   foreign?: { root: JsonMap; path: string };
 }
@@ -88,6 +93,8 @@ const ROOT = kustomization("root");
 
 export class Cluster {
   readonly directory = treeOf({});
+  /** The paths of all requests to the API. */
+  readonly requested: string[] = [];
   private objects: JsonMap[] = [];
 
   constructor(private readonly setting: Setting = {}) {
@@ -151,14 +158,15 @@ export class Cluster {
 
   async read(given: readonly JsonMap[] = []): Promise<FluxTreeReading> {
     const { directory } = this;
-    const { foreign } = this.setting;
+    const { foreign, sops } = this.setting;
     const path = foreign?.path ?? "root";
     const settings = {
       ...(foreign ? { isRootUnknown: true } : { root: ROOT }),
       stated: given.map((one) => asTreeObject({ object: one, redacted: one })),
+      ...(sops && { ageKey: sops.ageKey }),
       kept: { builds: new Map() },
     };
-    const programs = simplePrograms();
+    const programs = simplePrograms(sops?.command);
     const tree = await withTree(directory, path, settings, (one) => Promise.resolve(one), programs);
     return { directory, path, settings, tree, programs };
   }
@@ -197,7 +205,7 @@ export class Cluster {
     const data = { release: encodeRelease(record) };
     return [
       { ...one, status: { storageNamespace: namespace, history } },
-      { ...secret(`sh.helm.release.v1.${name}.v1`, {}), data },
+      helmMerge(secret(`sh.helm.release.v1.${name}.v1`, {}), { metadata: { namespace }, data }),
       ...made,
     ];
   };
@@ -205,7 +213,11 @@ export class Cluster {
   /** Serves each kind that it has an object of. A dry run changes nothing in the object. */
   private readonly api: KubeRequestSender = {
     request: (_, { method, path, body }) => {
-      const { refusal } = this.setting;
+      const { refusal, failing } = this.setting;
+      this.requested.push(path);
+      if (failing?.test(path) === true) {
+        return Promise.reject(new ApiFailure(500, "InternalError", "etcd does not answer"));
+      }
       if (method === "PATCH" && refusal !== undefined) return Promise.reject(refusal);
       const found = method === "PATCH" ? String(body) : JSON.stringify(this.answer(path) ?? null);
       return found === "null"
