@@ -23,8 +23,8 @@ describe("docs/troubleshooting.md", () => {
   const all = mistakes();
 
   test("has each mistake once", () => {
-    expect(all).toHaveLength(37);
-    expect(new Set(all.map(({ name }) => name)).size).toBe(37);
+    expect(all).toHaveLength(39);
+    expect(new Set(all.map(({ name }) => name)).size).toBe(39);
   });
 
   test("has only messages that some test produces", () => {

@@ -6,6 +6,7 @@ import { readFluxSubmodules } from "../../../components/gitops/checks";
 import { loadGitOps } from "../../../gitops/readGitOps";
 import type { GitOpsInput } from "../../../gitops/readGitOps";
 import { inspectGitCheckout } from "../../../gitops/repository";
+import { documented } from "../../troubleshooting";
 import { configMap, kustomization, objectOf, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 
@@ -222,8 +223,9 @@ describe("a file of a chart that Flux leaves out", () => {
   ])("is refused if %s, and the remedy works", async (_, script, file) => {
     const root = repositoryAfter(`${script}; commit`);
     const refusal = plan(root);
-    await expect(refusal).rejects.toThrow(`flux-system/db needs ${file}, which is excluded by`);
-    await expect(refusal).rejects.toThrow(`with the pattern !/${file}`);
+    await expect(refusal).rejects.toThrow(documented("left-out file"));
+    await expect(refusal).rejects.toThrow(`flux-system/db needs ${file}, `);
+    await expect(refusal).rejects.toThrow(`with the pattern !/${file} in .sourceignore`);
     sh(root, `echo '!/${file}' >>.sourceignore; commit`);
     expect((await plan(root)).warnings.join()).not.toContain(file);
   });
@@ -247,9 +249,13 @@ describe("a file of a chart that Flux leaves out", () => {
 
   test("is not refused if the patterns of the source replace the defaults", async () => {
     const spec = { url: "http://gitea-http/platform/cluster", ignore: "*.md" };
-    const source = JSON.stringify(objectOf("GitRepository", "flux-system", { spec }));
-    const root = repositoryAfter(`${template(GET)}; echo '${source}' >cluster/git.yaml; commit`);
-    expect((await plan(root, { flux: undefined })).warnings.join()).not.toContain("logo.png");
+    const source = JSON.stringify(objectOf("GitRepository", "own", { spec }));
+    const add = `echo '${source}' >cluster/git.yaml`;
+    const use = `sed -i 's/"name":"flux-system"/"name":"own"/' cluster/release.yaml`;
+    const root = repositoryAfter(`${template(GET)}; ${add}; ${use}; commit`);
+    const { paths, warnings } = await plan(root);
+    expect(paths).toContain("chart");
+    expect(warnings.join()).not.toContain("logo.png");
   });
 
   test.each([

@@ -6,6 +6,7 @@ import type { CommandRunner } from "../../../../gitops/tree/commands";
 import { parseGoYaml } from "../../../../gitops/tree/goYaml";
 import { mapAt } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
+import { documented } from "../../../troubleshooting";
 import { removeTrees } from "../simpleTree";
 import { forecastOf, kustomization, secret } from "./cluster";
 import type { Edits } from "./cluster";
@@ -72,6 +73,7 @@ test.each([
   expect(found.refusal).toMatch(
     /Nothing is pushed.\n.*cannot decrypt app\/a.yaml: .*\n.*sops edit/,
   );
+  expect(found.refusal).toMatch(documented("damaged secret"));
   expect(found.text).not.toMatch(/canary|a new name/);
 });
 
