@@ -37,7 +37,7 @@ export async function verifyEncryptedFiles(
     } catch (error) {
       const [cause = ""] = errorText(error).split("\n");
       if (error instanceof DamagedSopsFile) {
-        const what = `Kustomization ${label} will fail, because it cannot decrypt ${path}: ${cause}`;
+        const what = `Kustomization ${label} will fail: it cannot decrypt ${path}: ${cause}`;
         draft.invalid.push({ what, remedy: REPAIR_SOPS_FILE_REMEDY });
       } else {
         draft.unread.push(`whether Flux can decrypt ${path}: ${cause}`);

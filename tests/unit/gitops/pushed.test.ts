@@ -210,7 +210,8 @@ test("a file in LFS is refused only if Flux can read it", async () => {
 describe("a file of a chart that Flux leaves out", () => {
   const GET = '{{ .Files.Get "logo.png" | b64enc }}';
   const template = (text: string, chart = "chart"): string =>
-    `mkdir -p ${chart}/templates; touch ${chart}/logo.png; echo '${text}' >${chart}/templates/a.yaml`;
+    `mkdir -p ${chart}/templates; touch ${chart}/logo.png
+    echo '${text}' >${chart}/templates/a.yaml`;
   const warningsAfter = async (script: string): Promise<string[]> => {
     const { warnings } = await plan(repositoryAfter(`${script}; commit`));
     return warnings.filter((text) => text.includes("HelmRelease flux-system/db"));

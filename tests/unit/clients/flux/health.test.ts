@@ -106,7 +106,7 @@ test.each([
   ["failed to load encrypted JSON data: No keys found in file", "sops edit FILE"],
   ["cannot get sops data key: Error getting data key: 0 successful groups", "must have a key"],
 ])("the remedy for a Secret with: %s", (cause, remedy) => {
-  const message = `decryption failed for 'a': failed to decrypt and format 'n/a' Secret data: ${cause}`;
+  const message = `failed to decrypt and format 'n/a' Secret data: ${cause}`;
   const conditions = [{ type: "Ready", status: "False", reason: "BuildFailed", message }];
   const view = indexFluxObjects([source, part("Kustomization", "apps", { conditions })]);
   expect(fluxTroubles(view).map((one) => one.remedy)).toEqual([expect.stringContaining(remedy)]);
