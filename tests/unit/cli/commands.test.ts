@@ -170,7 +170,7 @@ describe("drift", () => {
     rmSync(place("outputs"));
     expect(await run("drift")).toMatchObject({
       code: 5,
-      out: expect.stringMatching(/1 fault: the state$/),
+      out: expect.stringMatching(/Not checked: the state$/),
     });
   });
 
