@@ -4,6 +4,8 @@
  * loss that it lacks. docs/design.md#confirmations has the reasons. Pure.
  */
 import { z } from "zod";
+import { deletedClaimSchema } from "./deletedClaims";
+import type { DeletedClaim } from "./deletedClaims";
 
 /** The environment variable with the path of the file. Unset: Pulumi runs without the CLI. */
 export const CONFIRMATION_FILE_ENV = "PULUMI_MICROVM_CONFIRMATION";
@@ -47,6 +49,8 @@ export const confirmationSchema = z.object({
   wipes: z.record(z.string(), z.string()),
   /** By the machine-id of the host. */
   erasures: z.record(z.string(), erasure),
+  /** The PVCs that are being deleted, and whose pods may end. Absent: none. */
+  claims: z.array(deletedClaimSchema).optional(),
   /** True: the state was empty, and the user has not agreed to take over the VMs of its name. */
   refusesTakeover: z.boolean().optional(),
   /** Absent if the run has no plan of the program. */
@@ -55,3 +59,9 @@ export const confirmationSchema = z.object({
 export type ConfirmedLosses = z.infer<typeof confirmationSchema>;
 
 export const NOTHING_CONFIRMED: ConfirmedLosses = { removals: {}, wipes: {}, erasures: {} };
+
+/** A volume that is retained since the question is a smaller loss, and needs no new answer. */
+export const isClaimLossConfirmed = (
+  { claims = [] }: ConfirmedLosses,
+  now: DeletedClaim,
+): boolean => claims.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));

@@ -5,6 +5,7 @@
  */
 import { z } from "zod";
 import { planBasisSchema } from "./confirmation";
+import { claimLossSchema } from "./deletedClaims";
 import { fluxPlanSchema } from "./fluxPlan";
 import { fromJson, isJsonMap } from "./json";
 
@@ -123,6 +124,8 @@ const providerNotice = z.discriminatedUnion("kind", [
     /** The apps whose pods cannot move meanwhile. Absent: none. */
     apps: z.array(serviceOutage).optional(),
   }),
+  // A PVC that is being deleted, and whose pod the resource ends.
+  notice("claimLoss", { loss: claimLossSchema }),
   // What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`.
   notice("found", { found: hostLeftoverKind }),
   // A call of the engine failed. The engine shows the same as text.

@@ -31,3 +31,22 @@ export function vmHostAndSizeText(
   const place = address === "" ? host : `${host} at ${address}`;
   return `on ${place}, with ${vcpu} vCPU and ${formatHardwareValue(memory)}`;
 }
+
+const QUANTITY_UNITS: Record<string, number> = {
+  "": 1,
+  m: 1e-3,
+  k: 1e3,
+  M: 1e6,
+  G: 1e9,
+  T: 1e12,
+  Ki: 2 ** 10,
+  Mi: 2 ** 20,
+  Gi: 2 ** 30,
+  Ti: 2 ** 40,
+};
+
+/** Parses a quantity of Kubernetes: `500m`, `2Gi`. 0 for any other text. */
+export function parseQuantityText(text: string): number {
+  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(text) ?? [];
+  return Number(digits) * (QUANTITY_UNITS[unit] ?? 0);
+}

@@ -1,6 +1,9 @@
 /** The API calls that change a cluster, and those of a drain. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
+import type { DeletedClaim } from "../../contract/deletedClaims";
+import { askForReplacement } from "./admission";
+import type { Admission } from "./admission";
 import type { KubeApiFailover } from "./controllers";
 import { workingDuties } from "./duties";
 import type { NodeDuty } from "./duties";
@@ -10,11 +13,14 @@ import { resetNetworkProbe } from "./networkProbe";
 import { KubeRestClient } from "./objectClient";
 import type { KubeObject, ListQuery } from "./objectClient";
 import { parseDisruptionBudget, parseKubeNode, parsePod } from "./objects";
-import type { DisruptionBudget, KubeNode, Pod, NodeTaint } from "./objects";
+import type { DisruptionBudget, KubeLabels, KubeNode, Pod, PodOwner, NodeTaint } from "./objects";
+import { listPodWebhooks } from "./podWebhooks";
+import type { PodWebhook } from "./podWebhooks";
 import { excludesStoppingNodes } from "./servicePools";
 import { listLoadBalancers } from "./services";
 import type { LoadBalancerService } from "./services";
-import { patchObject } from "./volumes";
+import { listDeletedClaims, listPersistentVolumes, patchObject } from "./volumes";
+import type { PersistentVolume } from "./volumes";
 
 const lease = z.object({ renewTime: z.string().optional() });
 
@@ -53,6 +59,13 @@ export interface KubeApi {
   resetNetworkProbe(node: string, anew: boolean): Promise<void>;
   listPods(node: string): Promise<Pod[]>;
   listBudgets(): Promise<DisruptionBudget[]>;
+  listVolumes(): Promise<PersistentVolume[]>;
+  /** The PVCs that have a volume, and are being deleted. */
+  listDeletedClaims(): Promise<DeletedClaim[]>;
+  askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission>;
+  listPodWebhooks(): Promise<PodWebhook[]>;
+  /** By the name of the namespace. */
+  namespaceLabels(): Promise<Map<string, KubeLabels>>;
   listBalancedServices(): Promise<LoadBalancerService[]>;
   excludesStoppingNodes(): Promise<boolean>;
   /**
@@ -129,6 +142,27 @@ export class KubeClient implements KubeApi {
   async listBudgets(): Promise<DisruptionBudget[]> {
     const budgets = await this.list("/apis/policy/v1/poddisruptionbudgets");
     return budgets.map(parseDisruptionBudget);
+  }
+
+  listVolumes(): Promise<PersistentVolume[]> {
+    return listPersistentVolumes(new KubeRestClient(this.controllers, this.limits));
+  }
+
+  listDeletedClaims(): Promise<DeletedClaim[]> {
+    return listDeletedClaims(new KubeRestClient(this.controllers, this.limits));
+  }
+
+  askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission> {
+    return askForReplacement(new KubeRestClient(this.controllers, this.limits), pod, owner);
+  }
+
+  listPodWebhooks(): Promise<PodWebhook[]> {
+    return listPodWebhooks(new KubeRestClient(this.controllers, this.limits));
+  }
+
+  async namespaceLabels(): Promise<Map<string, KubeLabels>> {
+    const namespaces = await this.list("/api/v1/namespaces");
+    return new Map(namespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
   }
 
   listBalancedServices(): Promise<LoadBalancerService[]> {

@@ -126,6 +126,13 @@ export class KubeRestClient implements ObjectApi {
     return kubeObject.parse(JSON.parse(answer.body));
   }
 
+  /** Throws what `create` would throw, and stores nothing. */
+  async createAsDryRun(path: string, object: object): Promise<void> {
+    const answer = await this.send("POST", `${path}?dryRun=All`, object);
+    // An answer that is no object is no verdict.
+    kubeObject.parse(JSON.parse(answer.body));
+  }
+
   /** Succeeds if the object is gone. The UID protects a new object of the same name. */
   async delete(path: string, uid: string, gracePeriodSeconds?: number): Promise<void> {
     const options = { preconditions: { uid }, gracePeriodSeconds };

@@ -179,6 +179,13 @@ export function blockingTaints({ taints }: Pick<KubeNode, "taints">): NodeTaint[
   return taints.filter(({ key, effect }) => effect !== "PreferNoSchedule" && !PASSING.test(key));
 }
 
+export interface PodOwner {
+  apiVersion: string;
+  kind: string;
+  name: string;
+  uid: string;
+}
+
 export interface Pod {
   namespace: string;
   name: string;
@@ -198,8 +205,16 @@ export interface Pod {
   tolerations: Toleration[];
   /** It has not started. Budgets do not protect such a pod. */
   isPending?: true;
-  /** The only node that its `nodeSelector` allows. */
-  pinnedTo?: string;
+  /** The object of `controller`. */
+  owner?: PodOwner;
+  /** Absent: it is not scheduled. */
+  node?: string;
+  /** The names of its PVCs. This field and the next three are absent if it has none. */
+  claims?: string[];
+  nodeSelector?: KubeLabels;
+  /** The required terms. A node must meet one of them. */
+  nodeAffinity?: z.infer<typeof nodeTerm>[];
+  antiAffinity?: z.infer<typeof podTerm>[];
   dnsPolicy?: string;
   hasHostNetwork?: true;
   /** Absent: it has none. */
@@ -216,18 +231,57 @@ const objectMeta = some({
   generation: z.number(),
   labels: texts,
   annotations: texts,
-  ownerReferences: z.array(some({ kind: z.string(), controller: z.boolean() })),
+  ownerReferences: z.array(
+    some({
+      apiVersion: z.string(),
+      kind: z.string(),
+      name: z.string(),
+      uid: z.string(),
+      controller: z.boolean(),
+    }),
+  ),
   ...deletable,
 });
+
+export const labelRequirement = z.object({
+  key: z.string(),
+  operator: z.string(),
+  values: z.array(z.string()).default([]),
+});
+const requirements = z.array(labelRequirement).default([]);
+
+export const labelSelectorSchema = z.object({
+  matchLabels: texts.default({}),
+  matchExpressions: requirements,
+});
+
+const nodeTerm = z.object({ matchExpressions: requirements, matchFields: requirements });
+const podTerm = z.object({
+  labelSelector: labelSelectorSchema.optional(),
+  namespaces: z.array(z.string()).optional(),
+  topologyKey: z.string(),
+});
+const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
 
 const pod = some({
   metadata: objectMeta,
   spec: some({
+    nodeName: z.string(),
     nodeSelector: texts,
+    affinity: some({
+      nodeAffinity: some({ [REQUIRED]: z.object({ nodeSelectorTerms: z.array(nodeTerm) }) }),
+      podAntiAffinity: some({ [REQUIRED]: z.array(podTerm) }),
+    }),
     dnsPolicy: z.string(),
     hostNetwork: z.boolean(),
     priority: z.number(),
-    volumes: z.array(z.object({ name: z.string(), emptyDir: z.unknown().optional() })),
+    volumes: z.array(
+      z.object({
+        name: z.string(),
+        emptyDir: z.unknown().optional(),
+        persistentVolumeClaim: z.object({ claimName: z.string() }).optional(),
+      }),
+    ),
     tolerations: z.array(
       some({ key: z.string(), operator: z.string(), value: z.string(), effect: z.string() }),
     ),
@@ -240,7 +294,10 @@ const pod = some({
 
 export function parsePod(object: unknown): Pod {
   const { metadata, spec, status } = pod.parse(object);
-  const pinnedTo = spec?.nodeSelector?.["kubernetes.io/hostname"];
+  const owner = metadata?.ownerReferences?.find(({ controller }) => controller === true);
+  const claims = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+  const nodeAffinity = spec?.affinity?.nodeAffinity?.[REQUIRED]?.nodeSelectorTerms;
+  const antiAffinity = spec?.affinity?.podAntiAffinity?.[REQUIRED];
   const { finalizers } = deletableOf(metadata);
   return {
     namespace: metadata?.namespace ?? "",
@@ -252,7 +309,7 @@ export function parsePod(object: unknown): Pod {
     isTerminating: metadata?.deletionTimestamp !== undefined,
     isMirror: metadata?.annotations?.["kubernetes.io/config.mirror"] !== undefined,
     isSystemCritical: (spec?.priority ?? 0) >= SYSTEM_CRITICAL,
-    controller: metadata?.ownerReferences?.find((owner) => owner.controller === true)?.kind,
+    controller: owner?.kind,
     emptyDirs: (spec?.volumes ?? []).flatMap(({ name, emptyDir }) =>
       emptyDir === undefined ? [] : [name],
     ),
@@ -262,11 +319,21 @@ export function parsePod(object: unknown): Pod {
       effect: effect ?? "",
     })),
     ...(status?.phase === "Pending" && { isPending: true }),
-    ...(pinnedTo !== undefined && { pinnedTo }),
+    ...(owner !== undefined && { owner: ownerOf(owner) }),
+    ...(spec?.nodeName !== undefined && { node: spec.nodeName }),
+    ...(claims.length > 0 && { claims }),
+    ...(spec?.nodeSelector !== undefined && { nodeSelector: spec.nodeSelector }),
+    ...(nodeAffinity !== undefined && { nodeAffinity }),
+    ...(antiAffinity !== undefined && { antiAffinity }),
     ...(spec?.dnsPolicy !== undefined && { dnsPolicy: spec.dnsPolicy }),
     ...(spec?.hostNetwork === true && { hasHostNetwork: true }),
     ...(finalizers !== undefined && { finalizers }),
   };
+}
+
+function ownerOf(reference: { [Key in keyof PodOwner]?: string | undefined }): PodOwner {
+  const { apiVersion = "", kind = "", name = "", uid = "" } = reference;
+  return { apiVersion, kind, name, uid };
 }
 
 export interface Selector {
@@ -291,18 +358,10 @@ export interface DisruptionBudget {
   evictsUnready?: true;
 }
 
-export const labelRequirement = z.object({
-  key: z.string(),
-  operator: z.string(),
-  values: z.array(z.string()).default([]),
-});
 const budget = some({
   metadata: objectMeta,
   spec: some({
-    selector: z.object({
-      matchLabels: texts.default({}),
-      matchExpressions: z.array(labelRequirement).default([]),
-    }),
+    selector: labelSelectorSchema,
     unhealthyPodEvictionPolicy: z.string(),
   }),
   status: some({
@@ -343,6 +402,11 @@ export function selects({ matchLabels, matchExpressions }: Selector, labels: Kub
           return value === undefined || !values.includes(value);
         case "Exists":
           return value !== undefined;
+        // Only the affinity to nodes has these two.
+        case "Gt":
+          return Number(value) > Number(values[0]);
+        case "Lt":
+          return Number(value) < Number(values[0]);
         default:
           return value === undefined;
       }

@@ -1,5 +1,6 @@
 /** PersistentVolumes and their claims. */
 import { z } from "zod";
+import type { DeletedClaim } from "../../contract/deletedClaims";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { ONE_PAGE, parseKubeObject } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
@@ -98,6 +99,21 @@ export function parsePersistentVolumeList(json: string): PersistentVolume[] {
 export async function listVolumeClaims(objects: ObjectApi): Promise<KubePvc[]> {
   const claims = await objects.list("/api/v1/persistentvolumeclaims", ONE_PAGE);
   return claims.map((one) => claim.parse(one));
+}
+
+/** The PVCs that have a volume, and are being deleted. A volume counts as erased unless seen. */
+export async function listDeletedClaims(objects: ObjectApi): Promise<DeletedClaim[]> {
+  const deleted = (await listVolumeClaims(objects)).filter(
+    ({ metadata, spec }) => metadata.deletionTimestamp !== undefined && spec.volumeName !== "",
+  );
+  const volumes = deleted.length === 0 ? [] : await listPersistentVolumes(objects);
+  const retained = volumes.filter(hasRetainPolicy).map(({ metadata }) => metadata.name);
+  return deleted.map(({ metadata, spec: { volumeName } }) => ({
+    name: pvcTitle(metadata),
+    uid: metadata.uid,
+    volume: volumeName,
+    isErased: !retained.includes(volumeName),
+  }));
 }
 
 export async function getPersistentVolume(

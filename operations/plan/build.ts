@@ -88,6 +88,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
     ...(unreachable.length > 0 && { unreachableServices: unreachable }),
     ...(notices.stoppedApps.length > 0 && { stoppedApps: notices.stoppedApps }),
+    ...(notices.claimLosses.length > 0 && { claimLosses: notices.claimLosses }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
@@ -98,7 +99,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
   };
   return {
     model: redacted(withoutEffectsOfDeadHosts(model), reader),
-    hash: isWhole ? planHash(log.steps, notices.flux) : undefined,
+    hash: isWhole ? planHash(log.steps, notices.flux, notices.claimLosses) : undefined,
     confirmation: {
       ...confirmationOfPlan(log.steps, recording.notices),
       ...(isFirst && { refusesTakeover: true }),

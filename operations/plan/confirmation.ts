@@ -21,11 +21,13 @@ export function confirmationOfPlan(steps: readonly EngineStep[], text: string): 
         isResource(step, "Volume") && isChangeStep(step) && !isDeletion(step) && isWiped(step),
     )
     .map(({ urn, after }) => [urn, valueText(after?.inputs.wipe)] as const);
+  const claims = notices("claimLoss").map(({ loss }) => loss);
   const parts = notices("basis");
   return {
     removals: Object.fromEntries(removals),
     wipes: Object.fromEntries(wipes),
     erasures: {},
+    ...(claims.length > 0 && { claims }),
     basis: mergeBasis(parts, steps),
   };
 }

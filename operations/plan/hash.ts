@@ -1,14 +1,15 @@
 /**
  * The canonical hash of a plan. Equal plans have the same hash on any machine and at any time. It
- * covers URNs, operations, changed paths, their new values, and the data that a push makes Flux
- * delete. Secrets are included as a keyed hash. It does not cover drift, times, messages, or
- * differences between checkouts with the same content. docs/design.md#reviewed-plans explains why.
- * Pure.
+ * covers URNs, operations, changed paths, their new values, the data that a push makes Flux delete,
+ * and the PVCs that go with their pods. Secrets are included as a keyed hash. It does not cover
+ * drift, times, messages, or differences between checkouts with the same content.
+ * docs/design.md#reviewed-plans explains why. Pure.
  */
 import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
+import type { DeletedClaim } from "../../contract/deletedClaims";
 import type { FluxLoss } from "../../contract/fluxPlan";
 import type { Notice } from "../../contract/notices";
 import type { ResourceType } from "../../contract/resources";
@@ -43,13 +44,17 @@ export interface PlanHash {
   entries: Record<string, string>;
 }
 
-export function planHash(steps: readonly EngineStep[], flux: readonly Notice<"flux">[]): PlanHash {
+export function planHash(
+  steps: readonly EngineStep[],
+  flux: readonly Notice<"flux">[],
+  claims: readonly DeletedClaim[] = [],
+): PlanHash {
   const lines = steps
     .flatMap((step) => {
       const what = whatHappens(step);
       return what === undefined ? [] : [[step.urn, what] as const];
     })
-    .concat(flux.flatMap(lossesOf))
+    .concat(flux.flatMap(lossesOf), claims.map(lossOfClaim))
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   const text = lines.map(([urn, what]) => `${JSON.stringify(urn)} ${what}\n`).join("");
   return {
@@ -69,6 +74,12 @@ function lossesOf({ urn, isPushed, losses, released = [] }: Notice<"flux">): [st
   const parts = [...part("loses", losses), ...part("releases", released)];
   return isPushed && parts.length > 0 ? [[urn, parts.join(" ")]] : [];
 }
+
+/** Somebody may delete a PVC after the review. */
+const lossOfClaim = ({ name, uid, isErased }: DeletedClaim): [string, string] => [
+  `PVC ${name}`,
+  `${isErased ? "erases" : "releases"} ${uid}`,
+];
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */
 function whatHappens(step: EngineStep): string | undefined {

@@ -1,4 +1,5 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
+import type { ClaimLoss } from "../../contract/deletedClaims";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { ClusterPlan, PackageChange, PlanEffect, ServiceOutage } from "../../contract/notices";
 import type { PlannedHostLoss } from "../stack/hostLoss/losses";
@@ -26,6 +27,8 @@ export interface PreviewModel {
   unreachableServices?: ServiceOutage[];
   /** The apps whose pods cannot move away from a node that goes down. Absent: none. */
   stoppedApps?: ServiceOutage[];
+  /** The PVCs that are being deleted, and go when a step ends their pod. Absent: none. */
+  claimLosses?: ClaimLoss[];
   /** What Flux does with the tree. Absent if that is nothing. */
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */

@@ -1,4 +1,6 @@
 /** Sums up the provider's notices of a run: contract/notices.ts. Pure. */
+import { distinctClaimLosses } from "../../contract/deletedClaims";
+import type { ClaimLoss } from "../../contract/deletedClaims";
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
@@ -15,6 +17,7 @@ export interface RunNotices {
   /** The announced Services. Empty unless a step takes a member down. */
   services: ServiceOutage[];
   stoppedApps: ServiceOutage[];
+  claimLosses: ClaimLoss[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly Notice<"flux">[];
   findings: ReadonlyMap<string, HostLeftoverKind>;
@@ -38,6 +41,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     cluster: notices("cluster").map(planIn).at(-1),
     services: mergeOutages(outages.flatMap((one) => one.services)),
     stoppedApps: mergeOutages(outages.flatMap((one) => one.apps ?? [])),
+    claimLosses: distinctClaimLosses(notices("claimLoss").map(({ loss }) => loss)),
     flux: lastByUrn(notices("flux")),
     findings: new Map(notices("found").map(({ urn, found }) => [urn, found])),
     takenOverVms: [...new Set(notices("takeover").flatMap(({ vms }) => vms))].sort(),

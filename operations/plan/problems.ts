@@ -3,6 +3,7 @@ import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand, withoutCommandMarks } from "../../contract/commands";
+import { describeClaimLoss } from "../../contract/deletedClaims";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
@@ -134,11 +135,12 @@ function loggedLines(notice: Notice<"flux">): string[] {
 export function collectPreviewWarnings(
   log: PulumiLog,
   problems: readonly PlanProblem[],
-  { flux }: RunNotices,
+  { flux, claimLosses }: RunNotices,
 ): PlanProblem[] {
   const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutColors));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
+    claimLosses.some((loss) => text.startsWith(describeClaimLoss(loss))) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||
     problems.some((problem) => text.startsWith(problem.text)) ||
     text.split("\n").every((line) => ofFlux.has(line.trim()));

@@ -22,6 +22,8 @@ import {
   uncordonNode,
   uncordonEvenIfCancelled,
 } from "./drain";
+import { requireConfirmedClaimLosses, requirePodsMayEnd } from "./endingPods";
+import type { ConfirmedCall, NodeShutdown } from "./endingPods";
 import { gateAll } from "./gate";
 import type { MemberToDisrupt, GroupGateOptions, MemberAccess } from "./gate";
 import type { KubeApi } from "../../clients/kube/client";
@@ -51,7 +53,7 @@ export type DisruptionEffect = "restart" | "stop" | "live" | "start";
 
 export interface MemberDisruption {
   /** `workSeconds` limits the wait until the members are Ready again. */
-  call: Call & { workSeconds: number };
+  call: ConfirmedCall & { workSeconds: number };
   cluster: MemberAccess;
   rollout: MemberRollout;
   /** The members that go down together. */
@@ -62,6 +64,8 @@ export interface MemberDisruption {
   effect?: DisruptionEffect;
   /** The members come back without their nodes, so all pods must go. */
   isLeaving?: boolean;
+  /** Only k0s restarts, so the pods that are not evicted keep running. */
+  keepsContainers?: boolean;
   pollMs?: number;
 }
 
@@ -102,11 +106,13 @@ export async function disruptMembers<T>(
     Promise.all(nodes.splice(0).map((node) => uncordonEvenIfCancelled(call, { api, node })));
   let staysCordoned = false;
   try {
+    const shutdown = await shutdownOf(disruption);
+    await requirePodsMayEnd({ ...disruption, waits: true }, shutdown);
     if (disruption.isLeaving !== true) {
       const record = async (node: KubeNode) => recordDuties(await api(call), node, effect);
       await Promise.all((await nodesOf(disruption)).map(record));
     }
-    if (effect === "restart" || effect === "stop") await drainAll(disruption, nodes);
+    if (shutdown.nodes.length > 0) await drainAll(disruption, shutdown, nodes);
     if (nodes.length > 0) {
       // After the drain, so that the nodes that have taken the pods can announce their Services.
       const labelled = await moveServiceAddresses(call, await api(call), nodes);
@@ -114,6 +120,7 @@ export async function disruptMembers<T>(
     }
     // A drain takes minutes, in which other members can fail.
     if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
+    if (nodes.length > 0) await requireConfirmedClaimLosses(call, await api(call), shutdown);
     const result = await change(() => requireOpen(gated, action)).catch((error: unknown) => {
       staysCordoned = call.signal.aborted;
       throw error;
@@ -147,15 +154,28 @@ async function requireOpen(gated: GroupGateOptions, action: RolloutAction): Prom
   }
 }
 
+/** The nodes whose pods the change ends. */
+async function shutdownOf(disruption: MemberDisruption): Promise<NodeShutdown> {
+  const { call, cluster, members, effect = "restart", isLeaving, keepsContainers } = disruption;
+  if (effect !== "restart" && effect !== "stop") return { nodes: [] };
+  const nodes = await nodesOf(disruption);
+  if (keepsContainers !== true) return { nodes, isLeaving };
+  return { nodes, isLeaving, onlyTo: otherSchedulableNodes(members, await cluster.members(call)) };
+}
+
 /** Adds the nodes to `nodes` before it cordons them, so that the caller can uncordon them. */
-async function drainAll(disruption: MemberDisruption, nodes: KubeNode[]): Promise<void> {
+async function drainAll(
+  disruption: MemberDisruption,
+  shutdown: NodeShutdown,
+  nodes: KubeNode[],
+): Promise<void> {
   const { call, cluster } = disruption;
   // Pods on a node that is not Ready cannot be evicted gracefully.
-  nodes.push(...(await nodesOf(disruption)).filter(({ isReady }) => isReady));
+  nodes.push(...shutdown.nodes.filter(({ isReady }) => isReady));
   const api = await cluster.api(call);
   // Cordons all nodes first. Otherwise, pods could move to a node that is drained next.
   const cordoned = await Promise.all(nodes.map((node) => cordonNode(api, node)));
-  await drainCordonedNodes(disruption, cordoned);
+  await drainCordonedNodes(disruption, { ...shutdown, nodes: cordoned });
 }
 
 /** Duties that an earlier change has broken stay recorded, because this one should repair them. */
@@ -186,10 +206,10 @@ export async function drainCordonedNodes(
     cluster,
     members,
     pollMs,
-    isLeaving = false,
-  }: Omit<MemberDisruption, "call" | "action"> & { call: Call },
-  nodes: readonly KubeNode[],
+  }: Omit<MemberDisruption, "call" | "action"> & { call: ConfirmedCall },
+  shutdown: NodeShutdown,
 ): Promise<void> {
+  const { nodes, isLeaving = false } = shutdown;
   if (nodes.length === 0) return;
   const targets = otherSchedulableNodes(members, await cluster.members(call));
   if (targets.length === 0 && !isLeaving) {
@@ -205,6 +225,8 @@ export async function drainCordonedNodes(
       rules,
       targets,
       isLeaving,
+      beforeEvictions: async () =>
+        requireConfirmedClaimLosses(call, await cluster.api(call), shutdown),
       retryMs: pollMs,
     });
   }

@@ -11,9 +11,8 @@ import type { KubeApi } from "../../clients/kube/client";
 import { isMultiplePdbError, isTooManyRequests } from "../../clients/kube/failure";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import { announceAgain, hasStoppingLabel } from "./announcements";
-import { ADD_NODE_REMEDY } from "./drainForecast";
+import { ADD_NODE_REMEDY, findFinalizerDelays } from "./drainForecast";
 import {
-  canMove,
   describeBlockedEviction,
   isEvictionBlocked,
   isLeft,
@@ -23,7 +22,8 @@ import {
   podVerdict,
 } from "./podRules";
 import { hasLostClusterLock } from "./clusterLock";
-import type { TargetNode } from "./podRules";
+import { toleratesSomeTarget } from "./placement";
+import type { TargetNode } from "./placement";
 
 /**
  * Annotation of nodes that the provider has cordoned. Nodes that people have cordoned stay
@@ -57,6 +57,10 @@ const NAMED = 5;
 const CHANGE_BUDGET =
   "Change the budget, add replicas elsewhere, or raise cluster.drain.timeout; then run up again.";
 
+const AWAIT_PODS =
+  "See why with kubectl describe pod. For a long terminationGracePeriodSeconds, raise " +
+  "cluster.drain.timeout. Then repeat the command.";
+
 type Api = Pick<KubeApi, "patchNode" | "listPods" | "listBudgets" | "evict">;
 
 export interface Drain {
@@ -71,6 +75,8 @@ export interface Drain {
    * start again with the node: an eviction is useless, and a budget could block it forever.
    */
   isLeaving?: boolean;
+  /** Called before each round of evictions. Throws to end the drain. */
+  beforeEvictions?: () => Promise<void>;
   retryMs?: number | undefined;
 }
 
@@ -98,7 +104,9 @@ export async function cordonAndDrainNode(call: Call, wanted: Drain): Promise<voi
 
 async function podsToEnd(api: Api, { node, rules, targets, isLeaving }: Drain): Promise<Pod[]> {
   const pods = await api.listPods(node.name);
-  return pods.filter((pod) => !isLeft(pod, rules) && (isLeaving === true || canMove(pod, targets)));
+  return pods.filter(
+    (pod) => !isLeft(pod, rules) && (isLeaving === true || toleratesSomeTarget(pod, targets)),
+  );
 }
 
 function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void {
@@ -168,6 +176,7 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
     const pods = found.filter(({ uid }) => awaited.has(uid));
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
+    await wanted.beforeEvictions?.();
     const next = podsToEvictNext(pods);
     const toEvict = (pod: Pod): boolean => podVerdict(pod, rules) === "evict";
     const stuck = await stuckOf(api, wanted, pods.filter(toEvict));
@@ -186,7 +195,7 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
  * budget of CoreDNS some seconds after the last other node has left.
  */
 async function stuckOf(api: Api, { targets }: Drain, pods: readonly Pod[]): Promise<Pod[]> {
-  const bound = pods.filter((pod) => !canMove(pod, targets));
+  const bound = pods.filter((pod) => !toleratesSomeTarget(pod, targets));
   const budgets = bound.length === 0 ? [] : await api.listBudgets();
   return bound.filter((pod) => isEvictionBlocked(pod, budgets));
 }
@@ -233,6 +242,15 @@ async function timedOut(
     "checks",
     `${node.name}: the drain did not end in ${rules.timeoutSeconds} s: ${left}` +
       (more > 0 ? `, and ${more} more` : ""),
-    blocked.every((pod) => canMove(pod, targets)) ? CHANGE_BUDGET : ADD_NODE_REMEDY,
+    blocked.length === 0 ? remedyForEndingPods(pods) : remedyForBudgets(blocked, targets),
   );
+}
+
+const remedyForBudgets = (blocked: readonly Pod[], targets: readonly TargetNode[]): string =>
+  blocked.every((pod) => toleratesSomeTarget(pod, targets)) ? CHANGE_BUDGET : ADD_NODE_REMEDY;
+
+/** For pods that are evicted, and are still there. */
+function remedyForEndingPods(pods: readonly Pod[]): string {
+  const [held] = findFinalizerDelays(pods);
+  return held === undefined ? AWAIT_PODS : `The drain waits for ${held.what}. ${held.remedy}`;
 }

@@ -2,26 +2,33 @@
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural, shortList } from "../../contract/plural";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
-import { budgetsOf, canMove, isLeft, podName, drainRefusal, podVerdict } from "./podRules";
-import type { DrainRules, TargetNode } from "./podRules";
+import { toleratesSomeTarget, whyNoTargetTakes } from "./placement";
+import type { Surroundings, TargetNode } from "./placement";
+import { budgetsOf, isLeft, podName, drainRefusal, podVerdict } from "./podRules";
+import type { DrainRules } from "./podRules";
 
 export const ADD_NODE_REMEDY =
   "No other node takes these pods. Add a worker without taints, uncordon or start one, or change " +
   "the budget. An earlier up can also remove the taints of another worker, or the workers with " +
   "taints.";
 
+const UNPIN_REMEDY =
+  "A nodeSelector, an affinity or a local volume keeps these pods off the other nodes. Change " +
+  "that, or the budget.";
+const HOST_NAME = "kubernetes.io/hostname";
+
 /** The controller of Jobs removes this finalizer as soon as the pod has ended. */
 const JOB_TRACKING = "batch.kubernetes.io/job-tracking";
 
-export interface PlannedDrain {
+export interface PlannedDrain extends Surroundings {
   /** All pods of the nodes. */
   pods: readonly Pod[];
   budgets: readonly DisruptionBudget[];
   rules: DrainRules;
   /** The nodes that take pods. */
   targets: readonly TargetNode[];
-  /** The names of the nodes, if they leave the cluster. Then all pods must go. */
-  leaving?: readonly string[];
+  /** The nodes leave the cluster, so all pods must go. */
+  isLeaving?: boolean;
 }
 
 export interface DrainForecast {
@@ -35,9 +42,9 @@ export interface DrainForecast {
 type Finding = FaultAndRemedy & { isLasting: boolean };
 
 export function forecastDrain(drain: PlannedDrain): DrainForecast {
-  const { rules, targets, leaving, budgets } = drain;
+  const { rules, targets, isLeaving = false, budgets } = drain;
   const ending = drain.pods.filter(
-    (pod) => !isLeft(pod, rules) && (leaving !== undefined || canMove(pod, targets)),
+    (pod) => !isLeft(pod, rules) && (isLeaving || toleratesSomeTarget(pod, targets)),
   );
   const guarded = ending.filter(
     (pod) => podVerdict(pod, rules) !== "wait" && pod.isPending !== true,
@@ -50,7 +57,7 @@ export function forecastDrain(drain: PlannedDrain): DrainForecast {
       const own = guarded.filter((pod) => budgetsOf(pod, [budget]).length > 0);
       return ofBudget(budget, own, drain) ?? [];
     }),
-    ...withFinalizers(ending),
+    ...findFinalizerDelays(ending).map((delay) => ({ ...delay, isLasting: false })),
   ];
   const those = (wanted: boolean): FaultAndRemedy[] =>
     findings.flatMap(({ isLasting, ...obstacle }) => (isLasting === wanted ? [obstacle] : []));
@@ -61,24 +68,28 @@ export function forecastDrain(drain: PlannedDrain): DrainForecast {
 function ofBudget(
   budget: DisruptionBudget,
   pods: readonly Pod[],
-  { targets, leaving = [] }: PlannedDrain,
+  drain: PlannedDrain,
 ): Finding | undefined {
+  const { targets, isLeaving = false } = drain;
   const { allowed, healthy, needed, expected, isOperated, evictsUnready } = budget;
   // Kubernetes also protects pods that are not ready, while the budget has too few healthy ones.
   const held = pods.filter(({ isReady }) => isReady || (healthy < needed && !evictsUnready));
   const name = `PodDisruptionBudget ${podName(budget)}`;
   const counts = `needs ${plural(needed, "healthy pod")} and has ${healthy}`;
   const isSettled = expected !== undefined && isOperated !== true;
-  const homeless = held.filter(
-    (pod) => pod.isReady && (!canMove(pod, targets) || leaving.includes(pod.pinnedTo ?? "")),
-  );
-  if (homeless.length > allowed) {
-    const isPinned = homeless.every((pod) => canMove(pod, targets));
+  const homeless = held.filter((pod) => pod.isReady && whyNoTargetTakes(pod, targets, drain));
+  // While a node restarts, an operator such as Rook changes its budget for the pods of that node.
+  if (homeless.length > allowed && (isLeaving || (allowed > 0 && isSettled))) {
+    const isPinned = homeless.every((pod) => toleratesSomeTarget(pod, targets));
+    // The run may give a node other labels, but neither this host name nor this disk.
+    const tied = homeless.filter(
+      (pod) => pod.nodeSelector?.[HOST_NAME] || whyNoTargetTakes(pod, targets, drain) === "volume",
+    );
     return {
       what: `${name}, which ${counts}, with ${namesOf(homeless)}`,
-      remedy: isPinned ? "Change the nodeSelector of these pods, or the budget." : ADD_NODE_REMEDY,
+      remedy: isPinned ? UNPIN_REMEDY : ADD_NODE_REMEDY,
       // Other replicas of pinned pods may still become healthy on their nodes.
-      isLasting: isSettled && (!isPinned || homeless.length > expected - needed),
+      isLasting: isSettled && (!isPinned || tied.length > expected - needed),
     };
   }
   if (held.length === 0 || allowed > 0) return undefined;
@@ -108,7 +119,8 @@ function overlapping(pods: readonly Pod[], budgets: readonly DisruptionBudget[])
   return [...new Map(findings).values()];
 }
 
-function withFinalizers(pods: readonly Pod[]): Finding[] {
+/** The finalizers that keep these pods after their eviction. */
+export function findFinalizerDelays(pods: readonly Pod[]): FaultAndRemedy[] {
   const finalizers = new Set(pods.flatMap((pod) => pod.finalizers ?? []));
   finalizers.delete(JOB_TRACKING);
   return [...finalizers].map((finalizer) => ({
@@ -116,7 +128,6 @@ function withFinalizers(pods: readonly Pod[]): Finding[] {
       `the finalizer ${finalizer} of ` +
       namesOf(pods.filter((pod) => pod.finalizers?.includes(finalizer))),
     remedy: "Make sure that its controller runs, or remove the finalizer.",
-    isLasting: false,
   }));
 }
 

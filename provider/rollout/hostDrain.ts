@@ -6,10 +6,12 @@ import { errorText } from "../../base/errors";
 import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import { withCancelGrace, within } from "../../base/wait";
+import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { announceAgain, moveServiceAddresses } from "./announcements";
 import { hasLostClusterLock } from "./clusterLock";
 import { drainCordonedNodes } from "./disruption";
 import type { DisruptedMember } from "./disruption";
+import { requireConfirmedClaimLosses, requirePodsMayEnd } from "./endingPods";
 import { gateAll } from "./gate";
 import type { MemberNames, MemberAccess } from "./gate";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
@@ -33,11 +35,14 @@ export interface HostDrain {
  * that were cordoned before keep their state. The caller holds the lock of the cluster.
  */
 export async function drainHost(wanted: HostDrain): Promise<string[]> {
-  const { call, cluster, members } = wanted;
+  const { cluster, members } = wanted;
+  // The command asks no question.
+  const call = { ...wanted.call, confirmation: NOTHING_CONFIRMED };
   const allowed = (): Promise<void> => gateAll({ ...wanted, wanted: members }, "reboot");
   await allowed();
   const { nodes, etcd } = await cluster.observeAgain(call);
   const own: Marked = { nodes: ownOf(members, nodes), etcd: ownOf(members, etcd) };
+  await requirePodsMayEnd({ call, cluster }, { nodes: own.nodes });
   const undrained: Marked = {
     nodes: own.nodes.filter(
       ({ isUnschedulable, annotations }) =>
@@ -53,10 +58,11 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     const marked = await mark(wanted, undrained, "true");
     const others = own.nodes.filter(({ name }) => !marked.some((node) => node.name === name));
     const ready = [...marked, ...others].filter(({ isReady }) => isReady);
-    await drainCordonedNodes(wanted, ready);
+    await drainCordonedNodes({ ...wanted, call }, { nodes: ready });
     await moveServiceAddresses(call, await cluster.api(call), ready);
     // Another member may have failed meanwhile.
     await allowed();
+    await requireConfirmedClaimLosses(call, await cluster.api(call), { nodes: ready });
     await mark(wanted, undrained, null);
   } catch (error) {
     if (hasLostClusterLock(call)) throw error;

@@ -1,11 +1,9 @@
 /** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
 import type { FaultAndRemedy } from "../../contract/faults";
-import { toleratesTaint } from "../../contract/names";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
 import { selects } from "../../clients/kube/objects";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
-import type { ObservedMember } from "../../clients/k0s/members";
 import { isNetworkProbePod } from "../../clients/kube/networkProbe";
 
 export type DrainRules = Pick<DrainConfig, "localStorage" | "unmanagedPods">;
@@ -25,19 +23,6 @@ export function podVerdict(pod: Pod, { localStorage, unmanagedPods }: DrainRules
 
 export const isLeft = (pod: Pod, rules: DrainRules): boolean => podVerdict(pod, rules) === "leave";
 
-/** A node that takes evicted pods. */
-export type TargetNode = Pick<ObservedMember, "barriers">;
-
-/**
- * Whether the pod tolerates the taints of one of these nodes. Selectors and affinities do not
- * count: they tie replicas such as Ceph's OSDs to their nodes, and the budgets of those must hold.
- */
-export function canMove({ tolerations }: Pod, targets: readonly TargetNode[]): boolean {
-  return targets.some(({ barriers = [] }) =>
-    barriers.every((taint) => tolerations.some((one) => toleratesTaint(one, taint))),
-  );
-}
-
 /** Whether a budget forbids the eviction now. Budgets count only pods that are ready. */
 export function isEvictionBlocked(pod: Pod, budgets: readonly DisruptionBudget[]): boolean {
   return pod.isReady && budgetsOf(pod, budgets).some(({ allowed }) => allowed === 0);
@@ -54,6 +39,13 @@ export function podsToEvictNext(pods: readonly Pod[]): readonly Pod[] {
 
 export const podName = ({ namespace, name }: Pick<Pod, "namespace" | "name">): string =>
   `${namespace}/${name}`;
+
+/** NAMESPACE/NAME of the pod's workload. A ReplicaSet has its Deployment's name, and a hash. */
+export function podAppName({ namespace, name, labels, owner }: Pod): string {
+  const hash = labels["pod-template-hash"];
+  const own = owner?.name ?? name;
+  return `${namespace}/${hash === undefined ? own : own.replace(`-${hash}`, "")}`;
+}
 
 /** The pods whose eviction the site forbids, and the remedy. Undefined if there are none. */
 export function drainRefusal(pods: readonly Pod[], rules: DrainRules): FaultAndRemedy | undefined {

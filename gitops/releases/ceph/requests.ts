@@ -1,4 +1,5 @@
 /** Whether the pods of Ceph fit on a VM. Pure. */
+import { parseQuantityText } from "../../../contract/sizes";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { dig, isTrueAt, listAt, mapAt, textAt } from "../../tree/json";
 import type { Json, JsonMap } from "../../tree/json";
@@ -44,22 +45,7 @@ function requestsOf(values: JsonMap, { hostName }: DiskOwner, container: string)
   return isOsd && Object.keys(own).length > 0 ? own : mapAt(all, container, "requests");
 }
 
-const UNITS: Record<string, number> = {
-  "": 1,
-  m: 1e-3,
-  k: 1e3,
-  M: 1e6,
-  G: 1e9,
-  T: 1e12,
-  Ki: 2 ** 10,
-  Mi: 2 ** 20,
-  Gi: 2 ** 30,
-  Ti: 2 ** 40,
-};
-
 /** A number, or a quantity of Kubernetes. 0 for anything else. */
 export function parseKubeQuantity(value: Json | undefined): number {
-  if (typeof value === "number") return value;
-  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(textAt(value)) ?? [];
-  return Number(digits) * (UNITS[unit] ?? 0);
+  return typeof value === "number" ? value : parseQuantityText(textAt(value));
 }

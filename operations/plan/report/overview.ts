@@ -2,6 +2,8 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
+import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
+import { describeClaimLoss } from "../../../contract/deletedClaims";
 import { formatFluxCounts, isFluxDeletion } from "../../../contract/fluxPlanText";
 import type { ClusterAction } from "../../../contract/notices";
 import { serviceOutageLines } from "../../../contract/outages";
@@ -29,6 +31,7 @@ const lostVolumes = ({ volumes }: PreviewModel): string[] =>
 export function lostData(model: PreviewModel): string[] {
   const all = [
     ...counted(lostVolumes(model), "volume"),
+    ...counted(model.claimLosses ?? [], "PVC"),
     ...counted(model.flux?.losses ?? [], "Kubernetes object"),
   ];
   return all.length === 0 ? [] : [list(all)];
@@ -64,6 +67,11 @@ export function renderPlanOverview(model: PreviewModel): string {
   const found = [
     lines("Blocked", model.problems.map(problemLine)),
     line("Data lost", lostVolumes(model), Number.POSITIVE_INFINITY),
+    ...(model.claimLosses ?? []).map(
+      (loss) =>
+        `- **Data lost**: ${code(describeClaimLoss(loss), MAX_OUTAGE_TEXT)}\n` +
+        `  - ${code(keepDeletedClaimRemedy(loss.name), MAX_OUTAGE_TEXT)}`,
+    ),
     fluxDataLossItems(model.flux),
     fact("A step of the cluster is blocked", blocked.join("; ")),
     fact("The cluster was not read", cluster?.unread ?? ""),

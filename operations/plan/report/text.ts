@@ -1,5 +1,7 @@
 /** The result of a preview on a terminal. */
 import { isUserResourceUrn } from "../../../base/urn";
+import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
+import { describeClaimLoss } from "../../../contract/deletedClaims";
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../../contract/fluxPlanText";
 import { serviceOutageLines } from "../../../contract/outages";
 import { isComponentUrn } from "../../pulumi/urn";
@@ -42,6 +44,10 @@ export function formatPlanSummary(
     formatResourceCounts(model, urns.filter(isComponentUrn).length),
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
     ...ofData.map((line, index) => paint(index < losses ? "red" : "yellow", line)),
+    ...(model.claimLosses ?? []).flatMap((loss) => [
+      `${paint("red", "data lost")}: ${safeLine(describeClaimLoss(loss), MAX_TEXT)}`,
+      `  ${keepDeletedClaimRemedy(loss.name)}`,
+    ]),
     ...model.unread.map((one) => {
       const isWarning = model.warnings.some(({ text }) => text.startsWith(one.text));
       const why = isWarning ? "" : whyHostWasNotRead(one, model.problems);

@@ -19,11 +19,16 @@ import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
 import { FORMER_RECLAIM_LABEL } from "../../../clients/kube/volumes";
 import { DOCS } from "../../../contract/manual";
-import type { TargetNode } from "../../rollout/podRules";
+import type { TargetNode } from "../../rollout/placement";
 import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
 import { isMemberWorking } from "../k0sNode/state";
 import { refuseEtcdAlarm } from "../member/alarms";
-import { ifClusterAnswers, reportDrainForecast } from "../member/drainCheck";
+import {
+  ifClusterAnswers,
+  listVolumesUnderBudgets,
+  reportDrainForecast,
+} from "../member/drainCheck";
+import { reportEndingPods } from "../member/endingPods";
 import {
   REATTACH_EACH_CLAIM,
   fitsNodeLabels,
@@ -172,19 +177,27 @@ async function checkDrains(leaves: Leaves): Promise<void> {
   for (const one of nodes) {
     if (one.node.isReady && one.pods.length > 0 && (await runsK0s(context, one))) drained.push(one);
   }
+  // Only a node that is drained has running pods.
+  const ending = nodes
+    .filter(({ host }) => context.pool.closed(host) !== "forgotten")
+    .map((one) => ({ ...one.node, isReady: drained.includes(one) }));
+  await reportEndingPods(context, call, { nodes: ending, isLeaving: true });
   if (drained.length === 0) return;
   const cluster = context.pool.cluster();
   // k0s removes the budget of CoreDNS when one node is left. Its pods must be able to get there.
   const endsDns =
     !Object.values(wanted.members).some(({ role }) => isWorker(role)) &&
     drained.every(({ node }) => blockingTaints(node).length === 0);
-  const budgets = await (await cluster.api(call)).listBudgets();
+  const api = await cluster.api(call);
+  const pods = drained.flatMap((one) => one.pods);
+  const budgets = await api.listBudgets();
   const forecast = forecastDrain({
-    pods: drained.flatMap(({ pods }) => pods),
+    pods,
+    volumes: await listVolumesUnderBudgets(api, pods, budgets),
     budgets: budgets.filter((one) => !endsDns || podName(one) !== "kube-system/coredns"),
     rules: cluster.config.drain,
     targets: targetsOf(leaves),
-    leaving: drained.map(({ hostName }) => hostName),
+    isLeaving: true,
   });
   const names = drained.map(({ name }) => name);
   reportDrainForecast(context, names, forecast);
@@ -207,7 +220,7 @@ function targetsOf({ context: { pool }, wanted, before, observed }: Leaves): Tar
       (taints?.[name] ?? []).map(parseNodeTaint);
     const managed = taintsIn(before).map(idOf);
     const others = (node?.taints ?? []).filter((taint) => !managed.includes(idOf(taint)));
-    return [{ barriers: blockingTaints({ taints: [...others, ...taintsIn(wanted)] }) }];
+    return [{ barriers: blockingTaints({ taints: [...others, ...taintsIn(wanted)] }), node }];
   });
 }
 

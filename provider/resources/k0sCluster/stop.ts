@@ -22,14 +22,18 @@ import { refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
 import { hostOfMember } from "../../../clients/host/vmPlace";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import type { Call } from "../../../clients/host/operation";
 import type { K0sGuest } from "../../../clients/k0s/k0sGuest";
 import { controllerMembers, nameList, pureWorkers } from "../../../clients/k0s/members";
 import { contactGuest, guestOf } from "../../../observation/guests";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
 import { disruptMembers } from "../../rollout/disruption";
+import { requireConfirmedClaimLosses } from "../../rollout/endingPods";
+import type { NodeShutdown } from "../../rollout/endingPods";
 import { gateAll } from "../../rollout/gate";
-import { ifClusterAnswers } from "../member/drainCheck";
+import { ifClusterAnswers, warnOfSkippedCheck } from "../member/drainCheck";
+import { reportEndingPods } from "../member/endingPods";
 import { apiReady, membersOfLastUpdate } from "../member/view";
 import type { ClusterView, MemberInputs } from "../member/view";
 import { retryWhileLate } from "../shared/slots";
@@ -161,9 +165,33 @@ export async function stopCluster(
   const rollout = context.pool.rollout();
   const stop = (): Promise<void> => stopInOrder(context, members);
   const disruption = { call: context, cluster, rollout, members };
-  if (!needsDrain(context, members, view)) await stop();
-  else await disruptMembers({ ...disruption, action: "change", effect: "stop" }, stop);
+  if (needsDrain(context, members, view)) {
+    await disruptMembers({ ...disruption, action: "change", effect: "stop" }, stop);
+  } else {
+    await checkEndingPods(context, members, view, async (call, shutdown) =>
+      requireConfirmedClaimLosses(context, await cluster.api(call), shutdown),
+    );
+    await stop();
+  }
   cluster.forget();
+}
+
+/** Runs a check of the pods that the stop ends. A cluster without an API must still stop. */
+async function checkEndingPods(
+  context: Context,
+  members: readonly Named[],
+  view: ClusterView,
+  check: (call: Call, shutdown: NodeShutdown) => Promise<void>,
+): Promise<void> {
+  const workers = nodesIn(members);
+  if (workers.length === 0) return;
+  const who = list(nameList(workers));
+  const what = "whether a PVC is being deleted, and goes with its pod";
+  if (apiReady(view) === undefined) return warnOfSkippedCheck(context, who, what);
+  await ifClusterAnswers(context, who, what, async (call) => {
+    const { nodes } = await context.pool.cluster().observe(call);
+    await check(call, { nodes: workers.flatMap(({ hostName }) => nodes.get(hostName) ?? []) });
+  });
 }
 
 /**
@@ -277,6 +305,10 @@ export async function reportClusterStop(
   const stop = (some: readonly Named[]): ClusterStep[] =>
     step(some, (who) => `${who} ${some.length === 1 ? "stops" : "stop"}`);
   const isDrained = needsDrain(context, members, view);
+  // A stop without a drain may be urgent, so pods that would not come back only cause a warning.
+  await checkEndingPods(context, members, view, (call, shutdown) =>
+    reportEndingPods(context, call, shutdown, isDrained ? undefined : "at the next start"),
+  );
   const how = `${isDrained ? "after" : "without"} a drain`;
   const ends = step(nodesIn(members), (who) => `the pods on ${who} end ${how}, their storage last`);
   const blockers = isDrained ? await blockersOfDrain(context, members) : [];

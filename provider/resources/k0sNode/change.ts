@@ -154,10 +154,20 @@ async function changeNow(
   }
   const effect = vmChangeEffect(found, node, before);
   const isLeaving = losesNode(node, before);
+  const keepsContainers = vmChange(found) === "live";
   const call = { ...context, workSeconds: secondsOf(context, node) };
   // If no API answers, this throws an error with the reason of each controller.
   await disruptMembers(
-    { call, cluster, rollout, members: [node], action: "change", effect, isLeaving },
+    {
+      call,
+      cluster,
+      rollout,
+      members: [node],
+      action: "change",
+      effect,
+      isLeaving,
+      keepsContainers,
+    },
     async (allowed) => {
       await withPodSettingsRecord(context, node, found, () => change(allowed));
       if (effect !== "stop") await joinIfK0sStaysOff(context, node);

@@ -4,6 +4,8 @@ import { vmNameLookup } from "../../../base/clusterConfig";
 import { moveServiceAddresses } from "../../rollout/announcements";
 import { cordonAndDrainNode, uncordonEvenIfCancelled } from "../../rollout/drain";
 import type { Drain } from "../../rollout/drain";
+import { requireConfirmedClaimLosses, requirePodsMayEnd } from "../../rollout/endingPods";
+import type { ConfirmedCall } from "../../rollout/endingPods";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { otherSchedulableNodes, etcdVoters } from "../../../clients/k0s/members";
 import { gate } from "../../rollout/gate";
@@ -12,7 +14,6 @@ import { awaitClusterState } from "../../../clients/k0s/waiting";
 import { ProviderError, isUnanswered, errorText } from "../../../base/errors";
 import { REMOVE_CLUSTER_REMEDY } from "../../../base/remedies";
 import { warnCall } from "../../../clients/host/operation";
-import type { Call } from "../../../clients/host/operation";
 import { within } from "../../../base/wait";
 import { isInEtcd } from "./etcd";
 import { isVotingInEtcd, isMemberWorking, listedOf } from "./state";
@@ -35,10 +36,12 @@ const NOTICE_SECONDS = 90;
 const REVOKE_SECONDS = 30;
 
 export interface LeaveTask extends LeavingGuest {
-  call: Call & { workSeconds: number };
+  call: ConfirmedCall & { workSeconds: number };
   cluster: MemberAccess;
   rollout: MemberRollout;
   wanted: LeavingMember;
+  /** Its hypervisor is gone for good, and its pods have ended with it. */
+  isForgotten?: boolean;
   pollMs?: number;
 }
 
@@ -60,6 +63,12 @@ export async function leaveCluster(leaving: LeaveTask): Promise<void> {
   if (!isStopped && isMemberWorking(wanted, observed)) {
     await gate(leaving, "leave");
     await drainNode(leaving, observed);
+  }
+  // The pods that are left end with the node.
+  const { node } = listedOf(wanted, observed);
+  if (node !== undefined && leaving.isForgotten !== true) {
+    const shutdown = { nodes: [node], isLeaving: true };
+    await requireConfirmedClaimLosses(call, await cluster.api(call), shutdown);
   }
   // Must happen before k0s stops. If the API of a controller does not answer, its etcd may still
   // vote.
@@ -134,11 +143,21 @@ async function drainNode(leaving: LeaveTask, observed: K0sState): Promise<void> 
   const { call, cluster, wanted } = leaving;
   const { node } = listedOf(wanted, observed);
   if (node?.isReady !== true) return;
+  const shutdown = { nodes: [node], isLeaving: true };
+  await requirePodsMayEnd({ ...leaving, waits: true }, shutdown);
   call.status(`draining ${wanted.name}`);
   const { drain: rules } = cluster.config;
   const name = vmNameLookup(cluster.config)(wanted.hostName);
   const targets = otherSchedulableNodes([{ name }], await cluster.members(call));
-  const drained: Drain = { api: (own) => cluster.api(own), node, rules, targets, isLeaving: true };
+  const drained: Drain = {
+    api: (own) => cluster.api(own),
+    node,
+    rules,
+    targets,
+    isLeaving: true,
+    beforeEvictions: async () =>
+      requireConfirmedClaimLosses(call, await cluster.api(call), shutdown),
+  };
   await cordonAndDrainNode(call, drained);
   try {
     // A drain takes minutes, in which other members can fail.
@@ -259,7 +278,8 @@ export interface LeavingGuest {
 export async function probeAndLeaveCluster(call: Context, wanted: LeavingMember): Promise<void> {
   await call.pool.clusterLock.confirm();
   const leaving = { call, cluster: call.pool.cluster(), rollout: call.pool.rollout(), wanted };
-  await leaveCluster({ ...leaving, ...(await probeGuest(call, wanted)) });
+  const isForgotten = call.pool.closed(wanted.host) === "forgotten";
+  await leaveCluster({ ...leaving, isForgotten, ...(await probeGuest(call, wanted)) });
 }
 
 /** Asks the guest whether its k0s can be stopped, or has stopped already. */

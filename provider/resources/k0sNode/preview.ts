@@ -55,7 +55,9 @@ export async function refuseMemberChange(
   // `MicroVm` checks a VM that does not run.
   if (found.state.running) await refuseVmConflicts(context, found.facts, found.wanted, found.state);
   if (isDrainedFirst(found, node, before)) {
-    await checkDrainBeforeRestart(context, [{ ...node, isLeaving: losesNode(node, before) }]);
+    const keepsContainers = vmChange(found) === "live";
+    const member = { ...node, isLeaving: losesNode(node, before), keepsContainers };
+    await checkDrainBeforeRestart(context, [member]);
   }
 }
 

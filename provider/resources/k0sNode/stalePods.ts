@@ -14,7 +14,7 @@ import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { awaitClusterState } from "../../../clients/k0s/waiting";
 import type { KubeApi } from "../../../clients/kube/client";
 import { ApiFailure, isMultiplePdbError, isTooManyRequests } from "../../../clients/kube/failure";
-import { blockingTaints, parsePod } from "../../../clients/kube/objects";
+import { parsePod } from "../../../clients/kube/objects";
 import type { KubeNode, Pod } from "../../../clients/kube/objects";
 import {
   POD_SETTINGS_KEY,
@@ -33,7 +33,8 @@ import { isWorker } from "../../../contract/names";
 import { list, shortList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sNode";
 import type { Context } from "../../lifecycle/resource";
-import { canMove, podName } from "../../rollout/podRules";
+import { asTargetNode, toleratesSomeTarget } from "../../rollout/placement";
+import { podName } from "../../rollout/podRules";
 import { ifClusterAnswers } from "../member/drainCheck";
 import { findVm, secondsOf, vmChange } from "./vm";
 import type { FoundMemberVm } from "./vm";
@@ -158,7 +159,7 @@ const titles = (pods: readonly OwnServicePod[]): string =>
 /** Whether the node takes the successor of the pod. No other node may have room for it. */
 const canReturn = (pod: Pod, node: KubeNode): boolean =>
   (pod.controller === "DaemonSet" || !node.isUnschedulable) &&
-  canMove(pod, [{ barriers: blockingTaints(node) }]);
+  toleratesSomeTarget(pod, [asTargetNode(node)]);
 
 /** Evicts the pod, and waits until its successor is ready. False if a budget holds it. */
 async function replacePod(

@@ -1,10 +1,14 @@
 /** Reports before any change what would stop or delay a drain. Only reads. */
+import { vmHostName } from "../../../base/clusterConfig";
 import { ProviderError, isUnanswered } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
 import { nameList, otherSchedulableNodes } from "../../../clients/k0s/members";
+import type { KubeApi } from "../../../clients/kube/client";
 import { withKubeErrors } from "../../../clients/kube/failure";
+import type { DisruptionBudget, Pod } from "../../../clients/kube/objects";
+import type { PersistentVolume } from "../../../clients/kube/volumes";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
@@ -12,7 +16,9 @@ import { areAllStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
 import { forecastDrain } from "../../rollout/drainForecast";
 import type { DrainForecast } from "../../rollout/drainForecast";
+import { budgetsOf } from "../../rollout/podRules";
 import { refuseEtcdAlarm } from "./alarms";
+import { reportEndingPods } from "./endingPods";
 
 /**
  * Runs a short check. If the API does not answer, it warns that `what` was not checked, and does
@@ -29,20 +35,30 @@ export async function ifClusterAnswers(
     await withKubeErrors(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
-    context.log.warning(
-      context.urn,
-      `${who}: not checked, because the API does not answer: ${what}`,
-    );
+    warnOfSkippedCheck(context, who, what);
   }
+}
+
+export function warnOfSkippedCheck({ log, urn }: Context, who: string, what: string): void {
+  log.warning(urn, `${who}: not checked, because the API does not answer: ${what}`);
+}
+
+interface DrainedMember {
+  name: string;
+  hostName: string;
+  /** A controller stays without its node. */
+  isLeaving?: boolean;
+  /** Only k0s restarts. */
+  keepsContainers?: boolean;
 }
 
 /**
  * Checks the drain of members that go down together and stay in the cluster. `condition`: they go
- * down only then, so a refusal is a warning. `isLeaving`: a controller stays without its node.
+ * down only then, so a refusal is a warning.
  */
 export async function checkDrainBeforeRestart(
   context: Context,
-  members: readonly { name: string; hostName: string; isLeaving?: boolean }[],
+  members: readonly DrainedMember[],
   condition?: string,
 ): Promise<void> {
   if (areAllStopped(context)) return;
@@ -50,32 +66,50 @@ export async function checkDrainBeforeRestart(
   if (context.pool.rollout().goingDown.size > 0) return;
   const cluster = context.pool.cluster();
   const who = list(nameList(members));
-  await ifClusterAnswers(context, who, "what stops or delays the drain", async (call) => {
-    const { nodes } = await cluster.observe(call);
-    const targets = otherSchedulableNodes(members, await cluster.members(call));
-    const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
-    const leaving = ready.filter(({ isLeaving }) => isLeaving).map(({ hostName }) => hostName);
-    if (ready.length === 0) return;
-    const names = ready.map(({ name }) => name);
-    // A node is cordoned even if no other node takes its pods.
-    if (condition === undefined) {
-      await refuseEtcdAlarm(call, cluster, `${list(names)} cannot be drained`);
-    }
-    if (targets.length + leaving.length === 0) return;
-    const api = await cluster.api(call);
-    const lists = await Promise.all(ready.map(({ hostName }) => api.listPods(hostName)));
-    const pods = lists.flat();
-    const budgets = pods.length === 0 ? [] : await api.listBudgets();
-    const rules = cluster.config.drain;
-    const forecast = forecastDrain({
-      pods,
-      budgets,
-      targets,
-      rules,
-      ...(leaving.length > 0 && { leaving }),
-    });
-    reportDrainForecast(context, names, forecast, condition);
-  });
+  await ifClusterAnswers(
+    context,
+    who,
+    "the pods, the PVCs and the budgets of the drain",
+    async (call) => {
+      const { nodes } = await cluster.observe(call);
+      const targets = otherSchedulableNodes(members, await cluster.members(call)).map((one) => ({
+        ...one,
+        node: nodes.get(vmHostName(cluster.config, one.name)),
+      }));
+      const ready = members.filter(({ hostName }) => nodes.get(hostName)?.isReady === true);
+      const isLeaving = members.some((one) => one.isLeaving === true);
+      const names = nameList(ready);
+      // A node is cordoned even if no other node takes its pods.
+      if (ready.length > 0 && condition === undefined) {
+        await refuseEtcdAlarm(call, cluster, `${list(names)} cannot be drained`);
+      }
+      const shutdown = {
+        nodes: members.flatMap(({ hostName }) => nodes.get(hostName) ?? []),
+        isLeaving,
+        ...(members.every((one) => one.keepsContainers === true) && { onlyTo: targets }),
+      };
+      await reportEndingPods(context, call, shutdown, condition);
+      if (ready.length === 0 || (targets.length === 0 && !isLeaving)) return;
+      const api = await cluster.api(call);
+      const lists = await Promise.all(ready.map(({ hostName }) => api.listPods(hostName)));
+      const pods = lists.flat();
+      const budgets = pods.length === 0 ? [] : await api.listBudgets();
+      const volumes = await listVolumesUnderBudgets(api, pods, budgets);
+      const rules = cluster.config.drain;
+      const forecast = forecastDrain({ pods, budgets, volumes, targets, rules, isLeaving });
+      reportDrainForecast(context, names, forecast, condition);
+    },
+  );
+}
+
+/** A forecast needs the volumes only if a budget protects a pod that has one. */
+export async function listVolumesUnderBudgets(
+  api: Pick<KubeApi, "listVolumes">,
+  pods: readonly Pod[],
+  budgets: readonly DisruptionBudget[],
+): Promise<PersistentVolume[]> {
+  const isNeeded = pods.some((pod) => pod.claims && budgetsOf(pod, budgets).length > 0);
+  return isNeeded ? api.listVolumes() : [];
 }
 
 /** Warns of delays, and throws for refusals. `names`: the members that are drained. */

@@ -251,6 +251,11 @@ export class ClusterStandIn implements MemberAccess {
     resetNetworkProbe: () => Promise.resolve(),
     listPods: () => Promise.resolve(this.pods),
     listBudgets: () => Promise.resolve([]),
+    listVolumes: () => Promise.resolve([]),
+    listDeletedClaims: () => Promise.resolve([]),
+    askForReplacement: () => Promise.resolve({ verdict: "admitted" }),
+    listPodWebhooks: () => Promise.resolve([]),
+    namespaceLabels: () => Promise.resolve(new Map()),
     listBalancedServices: () => Promise.resolve([]),
     excludesStoppingNodes: () => Promise.resolve(false),
     evict: ({ name }) => {

@@ -17,6 +17,8 @@ const RULES = { localStorage: "delete", unmanagedPods: "refuse" } as const;
 const TAINTED = [{ barriers: [parseNodeTaint("gpu:NoSchedule")] }];
 const bare = pod("debug", { controller: undefined });
 const two = [pod("web-1"), pod("web-2")];
+const pinned = two.map((one) => ({ ...one, nodeSelector: { "kubernetes.io/hostname": "w1" } }));
+const W2 = { node: { name: "w2", labels: { "kubernetes.io/hostname": "w2" } } };
 
 type Changes = Partial<PlannedDrain>;
 const forecast = (more: Changes) =>
@@ -49,13 +51,13 @@ test.each<[string, Changes, RegExp, Changes]>([
   ],
   [
     "a leave whose first eviction uses up the budget for good",
-    { pods: two, budgets: [ROOMY], targets: TAINTED, leaving: ["w1"] },
+    { pods: two, budgets: [ROOMY], targets: TAINTED, isLeaving: true },
     /default\/web, .*Add a worker without taints/,
     { targets: [...TAINTED, {}] },
   ],
   [
     "a leave of the node that pods are pinned to",
-    { pods: two.map((one) => ({ ...one, pinnedTo: "w1" })), budgets: [ROOMY], leaving: ["w1"] },
+    { pods: pinned, budgets: [ROOMY], targets: [W2], isLeaving: true },
     /default\/web, .*nodeSelector/,
     { pods: two },
   ],
@@ -100,7 +102,7 @@ test.each<[string, Changes]>([
   ["a pod that is pending", { pods: [pod("a", { isPending: true })], budgets: [SHORT] }],
   ["AlwaysAllow", { pods: unready, budgets: [{ ...SHORT, evictsUnready: true }] }],
   ["a Job", { pods: [pod("a", { finalizers: ["batch.kubernetes.io/job-tracking"] })] }],
-  ["pods that move one by one", { pods: two, budgets: [ROOMY], leaving: ["w1"] }],
+  ["pods that move one by one", { pods: two, budgets: [ROOMY], isLeaving: true }],
 ])("no obstacle: %s", (_, drain) => {
   expect(forecast(drain)).toEqual({ refusals: [], delays: [] });
 });

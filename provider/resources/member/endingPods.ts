@@ -1,0 +1,56 @@
+/** Reports in a plan what the end of pods would cost: PVCs that go, and pods that stay away. */
+import type { Call } from "../../../clients/host/operation";
+import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
+import { describeClaimLoss } from "../../../contract/deletedClaims";
+import { withRemedyBelow } from "../../../contract/faults";
+import { list } from "../../../contract/plural";
+import type { Context } from "../../lifecycle/resource";
+import {
+  findClaimLosses,
+  findReplacementObstacles,
+  replacementRefusal,
+} from "../../rollout/endingPods";
+import type { NodeShutdown } from "../../rollout/endingPods";
+import type { ReplacementFinding } from "../../rollout/replacements";
+
+/**
+ * Throws if the pods would not come back. With a `condition`, that is a warning. Does nothing in an
+ * update: its step asks just before the pods end.
+ */
+export async function reportEndingPods(
+  context: Context,
+  call: Call,
+  shutdown: NodeShutdown,
+  condition?: string,
+): Promise<void> {
+  const { pool, log, urn } = context;
+  const isPlan = !pool.isChanging || context.isRestart === true;
+  if (!isPlan || shutdown.nodes.length === 0) return;
+  const api = await pool.cluster().api(call);
+  const { nodes } = await pool.cluster().observe(call);
+  // The run changes a node that is down first, and the webhook may run there.
+  const mayPass = ({ isOutage }: ReplacementFinding): boolean =>
+    isOutage === true && [...nodes.values()].some(({ isReady }) => !isReady);
+  const reportLosses = async (): Promise<void> => {
+    for (const loss of await findClaimLosses(api, shutdown)) {
+      log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
+      log.notice({ kind: "claimLoss", urn, loss });
+    }
+  };
+  const reportObstacles = async (): Promise<void> => {
+    const who = list(shutdown.nodes.map(({ name }) => name));
+    const findings = await findReplacementObstacles(api, shutdown);
+    const refusals = findings.filter(
+      (one) => one.weight === "refusal" && condition === undefined && !mayPass(one),
+    );
+    for (const { what, remedy } of findings.filter((one) => !refusals.includes(one))) {
+      log.warning(urn, withRemedyBelow(`${condition ?? who}: ${what}`, remedy));
+    }
+    if (refusals.length > 0) throw replacementRefusal(who, refusals);
+  };
+  // A failed read of one must not hide what the other finds.
+  const [obstacles, losses] = [reportObstacles(), reportLosses()];
+  await Promise.allSettled([obstacles, losses]);
+  await obstacles;
+  await losses;
+}
