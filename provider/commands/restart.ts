@@ -10,6 +10,9 @@ import { nameList } from "../../clients/k0s/members";
 import type { ObservedMember, WantedMember } from "../../clients/k0s/members";
 import { withKubeErrors } from "../../clients/kube/failure";
 import { ownCommand } from "../../contract/commands";
+import { NOTHING_CONFIRMED } from "../../contract/confirmation";
+import { describeClaimLoss, distinctClaimLosses } from "../../contract/deletedClaims";
+import type { ClaimLoss } from "../../contract/deletedClaims";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import * as cluster from "../../contract/resources/k0sCluster";
@@ -57,6 +60,8 @@ export interface RestartPlan {
   stages: VmToRestart[][];
   /** The steps of the cluster, and the Services that they interrupt. */
   clusterLines: string[];
+  /** The PVCs that are being deleted, and go when a restart ends their pod. */
+  claimLosses: ClaimLoss[];
 }
 
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
@@ -68,12 +73,14 @@ export async function planRestart(
   const named = resources.filter(
     (one) => isOfType(one, "MicroVm") && names.some((name) => name === one.inputs.name),
   );
-  const vms = await Promise.all(named.map((one) => checkVm(contextOf, resources, one)));
+  const losses: ClaimLoss[] = [];
+  const noting: ContextMaker = (urn) => collectClaimLosses(contextOf(urn), losses);
+  const vms = await Promise.all(named.map((one) => checkVm(noting, resources, one)));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const plain = vms.filter(({ member }) => member === undefined);
   const members = vms.filter(({ member }) => member !== undefined);
   const first = plain.length === 0 ? [] : [plain];
-  if (members.length === 0) return { stages: first, clusterLines: [] };
+  if (members.length === 0) return { stages: first, clusterLines: [], claimLosses: [] };
   const recorded = resources.find((one) => isOfType(one, "K0sCluster"));
   if (recorded === undefined) throw unfinished(list(nameList(members)));
   const context = contextOf(recorded.urn);
@@ -82,22 +89,41 @@ export async function planRestart(
   return {
     stages: [...first, ...stagesOf(plan, members)],
     clusterLines: [...describeRolloutPlan(plan), ...outages],
+    claimLosses: distinctClaimLosses(losses),
   };
 }
 
+/** Adds the losses that a check reports to `losses`. The plan shows them instead of a warning. */
+function collectClaimLosses(context: Context, losses: ClaimLoss[]): Context {
+  const log: Context["log"] = {
+    ...context.log,
+    notice(notice) {
+      if (notice.kind === "claimLoss") losses.push(notice.loss);
+      context.log.notice(notice);
+    },
+    warning(urn, text) {
+      const isLoss = losses.some((loss) => text.startsWith(describeClaimLoss(loss)));
+      if (!isLoss) context.log.warning(urn, text);
+    },
+  };
+  return { ...context, log };
+}
+
 /**
- * Restarts the VMs of a plan. No stage begins after a failure. Returns the errors, and calls
- * `onBack` for each VM that runs again.
+ * Restarts the VMs of a plan, bound to its losses. No stage begins after a failure. Returns the
+ * errors, and calls `onBack` for each VM that runs again.
  */
 export async function restartVms(
   contextOf: ContextMaker,
-  { stages }: RestartPlan,
+  { stages, claimLosses: claims }: RestartPlan,
   onBack: (name: string) => void,
 ): Promise<unknown[]> {
+  const confirmation = { ...NOTHING_CONFIRMED, claims };
+  const bound: ContextMaker = (urn) => ({ ...contextOf(urn), confirmation });
   const errors: unknown[] = [];
   for (const stage of stages) {
     const restarts = stage.map((one) =>
-      restartVm(contextOf, one).then(
+      restartVm(bound, one).then(
         () => onBack(one.name),
         (error: unknown) => errors.push(error),
       ),

@@ -43,6 +43,11 @@ const only = (name: string) => ({ matchLabels: { "kubernetes.io/metadata.name": 
 const fixture = (file: string): string =>
   readFileSync(resolve(__dirname, "..", "fixtures", "api", file), "utf8");
 
+export const webhookClient = (port: number): object => ({
+  url: `https://127.0.0.1:${port}/`,
+  caBundle: Buffer.from(fixture("webhook.crt")).toString("base64"),
+});
+
 /** At this port of the loopback address. */
 export const webhook = (port: number): Refusal =>
   new Refusal({
@@ -50,10 +55,7 @@ export const webhook = (port: number): Refusal =>
       webhooks: [
         {
           name: "hook.example.com",
-          clientConfig: {
-            url: `https://127.0.0.1:${port}/`,
-            caBundle: Buffer.from(fixture("webhook.crt")).toString("base64"),
-          },
+          clientConfig: webhookClient(port),
           rules: [rule],
           namespaceSelector: only(name),
           sideEffects: "None",
@@ -64,14 +66,14 @@ export const webhook = (port: number): Refusal =>
   });
 
 /** The server of such a webhook. */
-export function refusingWebhook(): Server {
+export function refusingWebhook(message = "no greetings today"): Server {
   const tls = { cert: fixture("webhook.crt"), key: fixture("webhook.key") };
   return createServer(tls, (asked, response) => {
     let body = "";
     asked.setEncoding("utf8").on("data", (chunk: string) => (body += chunk));
     asked.on("end", () => {
       const uid = /"uid":"([^"]+)"/.exec(body)?.[1];
-      const answer = { uid, allowed: false, status: { message: "no greetings today" } };
+      const answer = { uid, allowed: false, status: { message } };
       const review = { apiVersion: "admission.k8s.io/v1", kind: "AdmissionReview" };
       response.writeHead(200, { "content-type": "application/json" });
       response.end(JSON.stringify({ ...review, response: answer }));

@@ -29,8 +29,12 @@ export function reattachCommand(
   return withStackCluster(terminal, flags, async ({ context }) => {
     const { stack } = parseUrn(context.urn);
     const question = `Restart them in the stack ${stack}?`;
-    const confirm = async (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
-      terminal.note(restartText(`${claim} of ${stack}`, pods));
+    const confirm = async (
+      claim: string,
+      pods: readonly PodUsingPvc[],
+      isDeleted: boolean,
+    ): Promise<void> => {
+      terminal.note(restartText(`${claim} of ${stack}`, pods, isDeleted));
       const agrees = flags.yes || (await askYesNo(question, "Pass --yes.", false, context.signal));
       if (!agrees) throw new CliError("no pod was restarted", EXIT.usage);
     };
@@ -47,14 +51,16 @@ export function reattachCommand(
   });
 }
 
-function restartText(claim: string, pods: readonly PodUsingPvc[]): string {
+function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boolean): string {
   const lines = pods.map(({ name, controller }) =>
     controller !== undefined
       ? `  ${name}`
       : `  ${name} (it has no controller, so it does not come back)`,
   );
-  const first = `The claim ${claim} has another volume now, which is kept. These pods restart:`;
-  return [first, ...lines].join("\n");
+  const first = isDeleted
+    ? `The PVC ${claim} is being deleted. Its volume is retained now, and gets a new PVC.`
+    : `The claim ${claim} has another volume now, which is kept.`;
+  return [`${first} These pods restart:`, ...lines].join("\n");
 }
 
 function resultText(stack: string, done: ReattachResult): string {

@@ -9,6 +9,9 @@
  * 4. Create it as it was saved, with `volumeName: A`. All that Flux or Helm states stays the same.
  * 5. When it is bound, give its fields back to their managers, and remove the saved claim.
  *
+ * A claim that is being deleted, and that only its pods hold, gets its own volume again. That
+ * volume is retained first. Then the claim is saved on it, the pods end, and step 2 follows.
+ *
  * Each round reads the cluster and takes the next step. So a repeated command continues, and a
  * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
  *
@@ -32,6 +35,7 @@ import {
   isVolumeReleased,
   isPvReserved,
   hasRetainPolicy,
+  listDeletedClaims,
   listPersistentVolumes,
   patchObject,
   pvApiPath,
@@ -77,8 +81,11 @@ export interface PodUsingPvc {
 export interface ReattachRequest {
   /** NAMESPACE/CLAIM, or the name of a volume. */
   name: string;
-  /** Called once, before a change that ends pods. Throws to refuse. */
-  confirm: (claim: string, pods: readonly PodUsingPvc[]) => Promise<void>;
+  /**
+   * Called once, before a change that ends pods. Throws to refuse. `isDeleted`: the claim has the
+   * volume now, and is being deleted.
+   */
+  confirm: (claim: string, pods: readonly PodUsingPvc[], isDeleted: boolean) => Promise<void>;
   status: (text: string) => void;
   /** Absent: the data is known to be there. */
   isDataGone?: (volume: PersistentVolume) => Promise<boolean>;
@@ -99,8 +106,16 @@ export async function reattachVolume(
   limits: Limits,
   request: ReattachRequest,
 ): Promise<ReattachResult> {
-  const volumes = await listPersistentVolumes(new KubeRestClient(api, limits));
-  const volume = choosePvToAttach(volumes, request.name);
+  const objects = new KubeRestClient(api, limits);
+  const [volumes, deleted] = await Promise.all([
+    listPersistentVolumes(objects),
+    listDeletedClaims(objects),
+  ]);
+  const volume = choosePvToAttach(
+    volumes,
+    request.name,
+    deleted.map(({ uid }) => uid),
+  );
   if (isVolumeReleased(volume) && (await request.isDataGone?.(volume))) {
     const what = `no worker has the data of the volume ${volume.metadata.name}`;
     throw new ProviderError("input", what, REJOIN);
@@ -110,9 +125,14 @@ export async function reattachVolume(
 
 /**
  * The volume that a name means. A repeated command gets the same one again, and does not give the
- * claim the empty volume that it has just replaced. Pure.
+ * claim the empty volume that it has just replaced. `deleted`: the UIDs of the claims that are
+ * being deleted. Pure.
  */
-export function choosePvToAttach(all: readonly PersistentVolume[], name: string): PersistentVolume {
+function choosePvToAttach(
+  all: readonly PersistentVolume[],
+  name: string,
+  deleted: readonly string[],
+): PersistentVolume {
   const named = pvsNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
   const begun = named.filter((one) => isVolumeReattaching(one) && !isVolumeReleased(one));
   if (begun.length > 0) return requireOnePv(begun, name);
@@ -121,13 +141,14 @@ export function choosePvToAttach(all: readonly PersistentVolume[], name: string)
   if (current === undefined) return requireOnePv(released, name);
   const { name: own, annotations, creationTimestamp } = current.metadata;
   const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
+  const others = released.filter((one) => !replaced.includes(one));
+  if (deleted.includes(current.spec.claimRef.uid)) return requireOnePv([current, ...others], name);
   // A restore makes the newest volume. The command then undoes that restore.
   const undoesRestore =
     RESTORED_SNAPSHOT in annotations &&
     replaced.length > 0 &&
     replaced.every(({ metadata }) => metadata.creationTimestamp <= creationTimestamp);
   if (undoesRestore) return requireOnePv(replaced, name);
-  const others = released.filter((one) => !replaced.includes(one));
   return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
 
@@ -221,7 +242,10 @@ class Reattachment {
 
   private async step(found: Found): Promise<Waiting> {
     const { volume, claim } = found;
-    if (claim?.metadata.uid === volume.spec.claimRef.uid) return this.finish(found, claim);
+    if (claim?.metadata.uid === volume.spec.claimRef.uid) {
+      const isDeleted = claim.metadata.deletionTimestamp !== undefined;
+      return isDeleted ? this.letClaimGo(found, claim) : this.finish(found, claim);
+    }
     this.requireAsListed(found);
     refuseUnfit(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
@@ -243,9 +267,34 @@ class Reattachment {
     return "waiting for Kubernetes to bind the claim";
   }
 
+  /** Ends the pods of a deleted claim that has the volume, once nothing can be lost by that. */
+  private async letClaimGo(found: Found, claim: KubePvc): Promise<Waiting> {
+    const { volume } = found;
+    // This comes before the question, because a pod can end at any time.
+    if (!hasRetainPolicy(volume)) {
+      await setRetainPolicy(this.objects, volume);
+      return "retaining the volume";
+    }
+    this.requireAsListed(found);
+    refuseUnfit(found, this.claimName);
+    const pods = await this.listPods();
+    if (pods.length > 0 && this.listed === undefined) return this.ask({ volume, claim, pods });
+    this.requireListedPods(pods);
+    // The deletion of an owner may be the cause, and would delete the new claim too.
+    const ownerless = { ...claim, metadata: { ...claim.metadata, ownerReferences: [] } };
+    const { resourceVersion, annotations } = volume.metadata;
+    const saved = JSON.stringify(toSavedClaim(ownerless));
+    if (annotations[PV_REATTACHING] !== saved) {
+      const metadata = { resourceVersion, annotations: { [PV_REATTACHING]: saved } };
+      await patchObject(this.objects, pvApiPath(volume), { metadata });
+    }
+    return this.deleteClaim(claim, pods);
+  }
+
   /** Changes nothing, because what this round has read is stale after the answer. */
   private async ask(listed: Listed): Promise<Waiting> {
-    await this.request.confirm(pvcTitle(this.claimName), listed.pods);
+    const isOwn = listed.claim.spec.volumeName === this.name;
+    await this.request.confirm(pvcTitle(this.claimName), listed.pods, isOwn);
     this.listed = listed;
     this.isClaimDeleted = listed.claim.metadata.deletionTimestamp !== undefined;
     return "reading the claim again";
@@ -315,7 +364,7 @@ class Reattachment {
     const isRival = (one: PersistentVolume): boolean =>
       isReservedByReattach(one) && pvcTitle(one.spec.claimRef) === pvcTitle(this.claimName);
     const rivals = others.filter(isRival);
-    const stored = [volume, ...rivals].filter(isReservedByReattach).map(savedClaimOf).find(Boolean);
+    const stored = [volume, ...rivals].map(savedClaimOf).find(Boolean);
     const text = JSON.stringify(saved ?? stored ?? {});
     const { resourceVersion, annotations } = volume.metadata;
     const isCurrent = isPvReserved(volume) && annotations[PV_REATTACHING] === text;

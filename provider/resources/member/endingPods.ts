@@ -33,8 +33,8 @@ export async function reportEndingPods(
     isOutage === true && [...nodes.values()].some(({ isReady }) => !isReady);
   const reportLosses = async (): Promise<void> => {
     for (const loss of await findClaimLosses(api, shutdown)) {
-      log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
       log.notice({ kind: "claimLoss", urn, loss });
+      log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
     }
   };
   const reportObstacles = async (): Promise<void> => {
