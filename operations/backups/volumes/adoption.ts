@@ -120,8 +120,8 @@ export async function adoptVolumeDirectory(
     return isNew ? new PollAgain(late) : undefined;
   });
   // After a no, the directory belongs to no claim, as before.
-  const confirm: ReattachRequest["confirm"] = (claim, pods) =>
-    dialog.confirm(claim, pods).catch(async (error: unknown) => {
+  const confirm: ReattachRequest["confirm"] = (...question) =>
+    dialog.confirm(...question).catch(async (error: unknown) => {
       const made = former === undefined && (await getPersistentVolume(objects, name));
       if (made) await removeVolumeObject(objects, made);
       throw error;

@@ -1,4 +1,6 @@
 /** Which losses of a plan its `up` may cause. */
+import { formatPlanSummary } from "../../../../operations/plan/report/text";
+import { renderPlanOverview } from "../../../../operations/plan/report/overview";
 import { hasUnconfirmedLoss } from "../../../../operations/pulumi/confirmation";
 import { END, build, step, urnOf } from "../plan/eventLog";
 
@@ -49,4 +51,21 @@ test("only the cause of a failure tells a refused loss", () => {
   const failure = { kind: "failure", urn: "", host: "hv1", what: "unconfirmed" };
   expect(hasUnconfirmedLoss(lines({ ...failure, cause: "unconfirmed" }))).toBe(true);
   expect(hasUnconfirmedLoss(lines({ ...failure, cause: "input" }))).toBe(false);
+});
+
+test("a PVC that goes with its pod is in the plan, in its hash and in the confirmation", () => {
+  const loss = { name: "shop/data", uid: "1", volume: "pvc-1", isErased: true, node: "kw2" };
+  const planOf = (...losses: object[]) => {
+    const notices = lines(...losses.map((one) => ({ kind: "claimLoss", urn: "", loss: one })));
+    return build([step("MicroVm", "a", { op: "create", old: null }), END], { notices });
+  };
+  const { model, confirmation } = planOf(loss);
+  expect(confirmation.claims).toMatchObject([{ uid: "1", isErased: true }]);
+  const said = /PVC shop\/data is being deleted.*pvc-1 is erased.*\n.*reattach shop\/data/;
+  const summary = formatPlanSummary(model, { hash: "" }, { paint: (_, text) => text });
+  expect(summary).toContain("data lost in 1 PVC");
+  expect(summary).toMatch(said);
+  expect(renderPlanOverview(model)).toMatch(said);
+  const plans = [planOf(), planOf(loss), planOf({ ...loss, isErased: false })];
+  expect(new Set(plans.map(({ hash }) => hash?.hash)).size).toBe(3);
 });

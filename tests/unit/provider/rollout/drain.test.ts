@@ -293,3 +293,12 @@ test.each<[string, string[], object, boolean]>([
   const words = selects ? "PodDisruptionBudget default/web" : "does not allow its eviction now";
   await expect(cluster.drain({ timeoutSeconds: 0.01 })).rejects.toThrow(words);
 });
+
+test.each<[string, Partial<Pod>, RegExp]>([
+  ["a finalizer", { finalizers: ["a.org/b"] }, /the finalizer a.org\/b of default\/a\. Make sure/],
+  ["its grace period", {}, /terminationGracePeriodSeconds/],
+])("a pod that %s holds is not blamed on a budget", async (_, more, remedy) => {
+  const drain = new Cluster([pod("a", { isTerminating: true, ...more })]).drain();
+  await expect(drain).rejects.toThrow(remedy);
+  await expect(drain).rejects.not.toThrow(/budget/);
+});

@@ -61,6 +61,12 @@ test.each<[string, Changes, RegExp, Changes]>([
     /default\/web, .*nodeSelector/,
     { pods: two },
   ],
+  [
+    "a restart whose first eviction of a pinned pod uses up the budget",
+    { pods: pinned, budgets: [ROOMY], targets: [W2] },
+    /default\/web, .*nodeSelector/,
+    { budgets: [budget({ allowed: 2, needed: 0 })] },
+  ],
 ])("%s is refused, until its remedy is followed", (_, drain, text, remedy) => {
   const { refusals } = forecast(drain);
   expect(refusals.map((one) => `${one.what} ${one.remedy}`)).toEqual([expect.stringMatching(text)]);
@@ -88,6 +94,14 @@ test.each<[string, Changes]>([
   ["a budget of an operator", { budgets: [read({ ownerReferences: [{ kind: "CephCluster" }] })] }],
   ["a budget that has just changed", { budgets: [read({ generation: 2 })] }],
   ["a pod that crashes under a budget", { pods: unready, budgets: [SHORT] }],
+  [
+    "pods whose nodeSelector the run may give to another node",
+    {
+      pods: two.map((one) => ({ ...one, nodeSelector: { disk: "ssd" } })),
+      budgets: [ROOMY],
+      targets: [W2],
+    },
+  ],
   ["a finalizer", { pods: [parsePod({ metadata: { name: "web", finalizers: ["a.org/b"] } })] }],
 ])("the drain waits for %s", (_, drain) => {
   const rules = { ...RULES, unmanagedPods: "delete" } as const;
@@ -100,6 +114,7 @@ test.each<[string, Changes]>([
   ["pods that stay during a restart", { pods: [bare], budgets: [budget()], targets: TAINTED }],
   ["a DaemonSet", { pods: [pod("a", { controller: "DaemonSet" })], budgets: [budget()] }],
   ["a pod that is pending", { pods: [pod("a", { isPending: true })], budgets: [SHORT] }],
+  ["two OSDs", { pods: pinned, budgets: [{ ...ROOMY, isOperated: true }], targets: [W2] }],
   ["AlwaysAllow", { pods: unready, budgets: [{ ...SHORT, evictsUnready: true }] }],
   ["a Job", { pods: [pod("a", { finalizers: ["batch.kubernetes.io/job-tracking"] })] }],
   ["pods that move one by one", { pods: two, budgets: [ROOMY], isLeaving: true }],

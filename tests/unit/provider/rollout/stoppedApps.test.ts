@@ -1,4 +1,5 @@
 /** The apps that a plan names, because their pods cannot leave a node that restarts. */
+import { parseKubeObject } from "../../../../clients/kube/objectClient";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { CORDON_ANNOTATION } from "../../../../provider/rollout/drain";
 import { predictStoppedApps } from "../../../../provider/rollout/stoppedApps";
@@ -26,10 +27,15 @@ const { objects } = clusterWith({
   ],
 });
 
-async function stoppedBy(down: string[], workers: string[], changes: Record<string, object> = {}) {
+async function stoppedBy(
+  down: string[],
+  workers: string[],
+  changes: Record<string, object> = {},
+  pods?: object[],
+) {
   const open = { isUnschedulable: false, annotations: {}, taints: [] };
   const placement = {
-    pods: await objects.list(PODS),
+    pods: pods?.map(parseKubeObject) ?? (await objects.list(PODS)),
     volumes: await listPersistentVolumes(objects),
     nodes: new Map(
       [...NODES].map(([name, one]) => [name, { name, ...open, ...one, ...changes[name] }]),
@@ -86,4 +92,40 @@ test("an app does not move to workers that are cordoned or tainted", async () =>
 test("an app moves to a worker that has the labels of its nodeSelector", async () => {
   const stopped = await stoppedBy(["kw3"], ["kw1", "kw2"], { kw1: { labels: { disk: "ssd" } } });
   expect(stopped).toEqual(["shop/ledger meanwhile (a local volume)"]);
+});
+
+const REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution";
+const requiring = (term: object) => ({
+  nodeAffinity: { [REQUIRED]: { nodeSelectorTerms: [term] } },
+});
+const labelled = (key: string, operator: string, ...values: string[]) =>
+  requiring({ matchExpressions: [{ key, operator, values }] });
+const avoiding = (app: string, topologyKey = "kubernetes.io/hostname") => ({
+  podAntiAffinity: { [REQUIRED]: [{ labelSelector: { matchLabels: { app } }, topologyKey }] },
+});
+const named = (name: string) =>
+  requiring({ matchFields: [{ key: "metadata.name", operator: "In", values: [name] }] });
+
+test.each<[string, object, object]>([
+  ["a node affinity", labelled("cores", "In", "8"), labelled("cores", "In", "4")],
+  ["a node affinity", labelled("cores", "Gt", "4"), labelled("cores", "Lt", "5")],
+  ["a node affinity", named("third"), named("kw1")],
+  ["an anti-affinity", avoiding("db"), avoiding("web")],
+  ["an anti-affinity", avoiding("db"), avoiding("db", "rack")],
+])("%s keeps an app off the other worker: %j", async (reason, strict, loose) => {
+  const kw1 = { labels: { "kubernetes.io/hostname": "kw1", cores: "4" } };
+  const stopped = (affinity: object) =>
+    stoppedBy(["kw3"], ["kw1"], { kw1 }, [
+      pod("web", READY, { nodeName, affinity }),
+      pod("db", READY, { nodeName: "kw1" }),
+    ]);
+  expect(await stopped(strict)).toEqual([`shop/web meanwhile (${reason})`]);
+  expect(await stopped(loose)).toEqual([]);
+});
+
+test("a pod without a controller never returns, although another worker has room", async () => {
+  const bare = pod("debug", READY, { nodeName }, { name: "debug", ownerReferences: [] });
+  expect(await stoppedBy(["kw3"], ["kw1"], {}, [bare])).toEqual([
+    "shop/debug meanwhile, and never returns (a pod without a controller)",
+  ]);
 });
