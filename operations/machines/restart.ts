@@ -1,7 +1,9 @@
 /** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
-import { isCheckError } from "../../base/errors";
+import { hasReason, isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
+import { keepDeletedClaimRemedy } from "../../clients/kube/deletedClaims";
 import { ownCommand } from "../../contract/commands";
+import { describeClaimLoss } from "../../contract/deletedClaims";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { watchState } from "../pulumi/stacks";
@@ -21,6 +23,10 @@ import type { StackResource } from "../stack/stack";
 
 /** Only a last resort: each step has its own limit. */
 const MAX_SECONDS = 7 * 24 * 3600;
+
+const LOSS_REMEDY =
+  "Keep the data as the plan says. To give it up, delete the pod that uses the PVC, or answer " +
+  "the question of this command in a terminal.";
 
 export async function restartCommand(
   terminal: Terminal,
@@ -44,9 +50,10 @@ export async function restartCommand(
       .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
       .catch(asBlocked);
     terminal.print(restartPlanText(plan, flags.stack));
-    if (!flags.yes) {
-      const question = `Restart ${list(namesIn(plan))} in ${flags.stack}?`;
-      if (!(await askYesNo(question, "Pass --yes.", false))) {
+    if (flags.yes) refuseUnaskedLosses(plan);
+    else {
+      const remedy = plan.claimLosses.length === 0 ? "Pass --yes." : LOSS_REMEDY;
+      if (!(await askYesNo(restartQuestion(plan, flags.stack), remedy, false))) {
         terminal.note("Nothing was changed.");
         return EXIT.notReviewed;
       }
@@ -110,12 +117,32 @@ function asBlocked(error: unknown): never {
 
 const namesIn = ({ stages }: RestartPlan): string[] => stages.flat().map(({ name }) => name);
 
-function restartPlanText({ stages, clusterLines }: RestartPlan, stack: string): string {
+/** A restart changes no site, so nobody who passes --yes expects a loss. */
+function refuseUnaskedLosses({ claimLosses }: RestartPlan): void {
+  if (claimLosses.length === 0) return;
+  const what = `--yes does not accept the loss of ${list(claimLosses.map(({ name }) => name))}`;
+  throw new CliError(`${what}; nothing was changed`, EXIT.notReviewed, LOSS_REMEDY);
+}
+
+function restartQuestion(plan: RestartPlan, stack: string): string {
+  const lost = plan.claimLosses.map(({ name }) => name);
+  const loss = lost.length === 0 ? "" : `, and lose the data in ${list(lost)}`;
+  return `Restart ${list(namesIn(plan))} in ${stack}${loss}?`;
+}
+
+function restartPlanText(
+  { stages, clusterLines, claimLosses }: RestartPlan,
+  stack: string,
+): string {
   const cluster = clusterLines.length === 0 ? [] : ["The cluster:", ...indented(clusterLines)];
   return [
     `In the stack ${stack}:`,
     ...indented(stages.flat().map(lineOfVm)),
     ...cluster,
+    ...claimLosses.flatMap((loss) => [
+      `Data lost: ${describeClaimLoss(loss)}`,
+      `  ${keepDeletedClaimRemedy(loss.name)}`,
+    ]),
     "No edit of the site is applied.",
   ].join("\n");
 }
@@ -153,7 +180,7 @@ async function carryOut(
   if (errors.length === 0) return;
   throw new CliError(
     [...new Set(errors.map(errorText))].join("\n"),
-    EXIT.failed,
+    errors.some((error) => hasReason(error, "unconfirmed")) ? EXIT.notReviewed : EXIT.failed,
     `To continue, run: ${ownCommand(`restart ${[...left].join(" ")}`)}`,
   );
 }
