@@ -23,8 +23,8 @@ describe("docs/troubleshooting.md", () => {
   const all = mistakes();
 
   test("has each mistake once", () => {
-    expect(all).toHaveLength(39);
-    expect(new Set(all.map(({ name }) => name)).size).toBe(39);
+    expect(all).toHaveLength(41);
+    expect(new Set(all.map(({ name }) => name)).size).toBe(41);
   });
 
   test("has only messages that some test produces", () => {

@@ -3,6 +3,9 @@
  * finds its node by labels, and its directory by a path. So the node must keep those labels, and
  * the path must lead to the same place on the same disk. `K0sCluster` warns of nodes that end.
  */
+import { ignoreUnreachable } from "../../../base/errors";
+import { within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { within } from "../../../base/wait";
@@ -143,6 +146,10 @@ function locatePath(mounts: Mounts, path: string): string | undefined {
 async function checkJoin(context: Context, wanted: Inputs): Promise<FaultAndRemedy[]> {
   const { pool } = context;
   const { name, host, hostName, mounts = {} } = wanted;
+  // There may be no cluster yet. The plan of an existing one says that it was not read.
+  if (isApiStopped(context)) return [];
+  const observed = pool.cluster().observe(within(context, ANSWER_SECONDS));
+  if ((await observed.catch(ignoreUnreachable)) === undefined) return [];
   const storage = await readStorage(context, name);
   const local = storage?.volumes.filter((one) => pinnedVolumePath(one) !== undefined) ?? [];
   if (storage === undefined || local.length === 0) return [];
