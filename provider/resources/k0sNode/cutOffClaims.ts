@@ -3,11 +3,9 @@
  * finds its node by labels, and its directory by a path. So the node must keep those labels, and
  * the path must lead to the same place on the same disk. `K0sCluster` warns of nodes that end.
  */
-import { ignoreUnreachable } from "../../../base/errors";
-import { within } from "../../../base/wait";
-import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import { ignoreUnreachable } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
