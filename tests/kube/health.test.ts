@@ -107,7 +107,7 @@ soakTest(
 soakTest(
   "an entry that is renamed without sops is refused, and status blames the file",
   async () => {
-    await sh(`sed -i 's/ token: ENC/ renamed: ENC/' gitops/apps/token.sops.yaml && ${COMMIT}`);
+    await sh(`sed -i 's/ a: ENC/ renamed: ENC/' gitops/apps/token.sops.yaml && ${COMMIT}`);
     expect(await platform.operator.refusal(site)).toMatch(
       /Nothing is pushed.*cannot decrypt gitops\/apps\/token.sops.yaml.*sops edit/s,
     );
