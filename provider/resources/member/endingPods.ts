@@ -2,6 +2,7 @@
 import type { Call } from "../../../clients/host/operation";
 import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
 import { describeClaimLoss } from "../../../contract/deletedClaims";
+import type { ClaimLoss } from "../../../contract/deletedClaims";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
@@ -32,10 +33,7 @@ export async function reportEndingPods(
   const mayPass = ({ isOutage }: ReplacementFinding): boolean =>
     isOutage === true && [...nodes.values()].some(({ isReady }) => !isReady);
   const reportLosses = async (): Promise<void> => {
-    for (const loss of await findClaimLosses(api, shutdown)) {
-      log.notice({ kind: "claimLoss", urn, loss });
-      log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
-    }
+    for (const loss of await findClaimLosses(api, shutdown)) reportClaimLoss(context, loss);
   };
   const reportObstacles = async (): Promise<void> => {
     const who = list(shutdown.nodes.map(({ name }) => name));
@@ -53,4 +51,10 @@ export async function reportEndingPods(
   await Promise.allSettled([obstacles, losses]);
   await obstacles;
   await losses;
+}
+
+/** Adds the loss to the plan, whose confirmation then covers it. */
+export function reportClaimLoss({ log, urn }: Context, loss: ClaimLoss): void {
+  log.notice({ kind: "claimLoss", urn, loss });
+  log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
 }

@@ -29,6 +29,7 @@ import type { HelmState } from "../../../clients/helm/release";
 import { stackOwnerLabels } from "../../../clients/helm/ownership";
 import type { Limits } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
+import { requireConfirmedUpgrade } from "./deletedClaims";
 import { helmTimeoutError } from "./hooks";
 import { leftOutText, refuseOmittingKinds } from "./kinds";
 import { observeSeed, helmSeedState, readWorkloadVersions, workloadsOfRelease } from "./look";
@@ -90,6 +91,7 @@ export async function applySeedRelease(
   try {
     const whole = withFirstValues(await withStorageClass(context, wanted, before), before.release);
     const step = nextHelmStep(wanted, before.release, before.hasNewKinds);
+    if (step === "upgrade" || step === "unlock") await requireConfirmedUpgrade(context, wanted);
     await take(context, skipCrdCheck(whole), step, before.release);
   } catch (error) {
     const now = await takenMeanwhile(context, wanted, error);

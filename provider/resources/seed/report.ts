@@ -18,6 +18,7 @@ import { withKubeErrors } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 import { reportRefusals, describeRestoredObjects, warnLines } from "../shared/addOns";
 import { managerOf, secretsOf } from "./apply";
+import { reportLossesOfUpgrade } from "./deletedClaims";
 import { leftOutText, refuseOmittingKinds, readKindScopes } from "./kinds";
 import { observeSeedIfReachable } from "./look";
 import {
@@ -56,6 +57,7 @@ export async function explainSeedChange(
   warnOfSkippedVersions(context, wanted, seen);
   const whole = withFirstValues(await withStorageClass(context, wanted, seen), seen.release);
   const isUpgrade = step === "upgrade" || step === "unlock";
+  if (isUpgrade) await reportLossesOfUpgrade(context, wanted);
   const rendered = await renderChartInCluster(context, whole, isUpgrade);
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
   refuseOmittingKinds(wanted, rendered.leftOut, isUpgrade ? old : []);

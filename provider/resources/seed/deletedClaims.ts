@@ -1,0 +1,51 @@
+/**
+ * Treats a PVC that is being deleted as a loss of the upgrade of a seed in its namespace. Helm may
+ * replace the pod that holds it, such as that of Gitea, and the PVC then goes.
+ */
+import { z } from "zod";
+import { withKubeErrors } from "../../../clients/kube/failure";
+import { listDeletedClaims, mountedClaims } from "../../../clients/kube/volumes";
+import { distinctClaimLosses } from "../../../contract/deletedClaims";
+import type { ClaimLoss } from "../../../contract/deletedClaims";
+import { isClaimLossConfirmed } from "../../../contract/confirmation";
+import type { Context } from "../../lifecycle/resource";
+import { unconfirmedClaimLosses } from "../../rollout/endingPods";
+import { reportClaimLoss } from "../member/endingPods";
+import type { Inputs } from "./state";
+
+const podSpec = z.object({ nodeName: z.string().optional() });
+
+/** Adds each such PVC to the plan. */
+export async function reportLossesOfUpgrade(context: Context, wanted: Inputs): Promise<void> {
+  for (const loss of await findLosses(context, wanted)) reportClaimLoss(context, loss);
+}
+
+/** Throws if the upgrade could lose a PVC that the confirmed plan lacks. */
+export async function requireConfirmedUpgrade(context: Context, wanted: Inputs): Promise<void> {
+  const { confirmation } = context;
+  if (confirmation === undefined) return;
+  const losses = await findLosses(context, wanted);
+  const unlisted = losses.filter((one) => !isClaimLossConfirmed(confirmation, one));
+  if (unlisted.length > 0) throw unconfirmedClaimLosses(unlisted);
+}
+
+/** A pod that is ending does not count: its PVC goes without the upgrade too. */
+function findLosses(context: Context, wanted: Inputs): Promise<ClaimLoss[]> {
+  const { releaseName, cluster, namespace } = wanted;
+  const objects = context.pool.releases().cluster.objects(context);
+  return withKubeErrors(releaseName, cluster, async () => {
+    const all = await listDeletedClaims(objects);
+    const deleted = all.filter(({ name }) => name.startsWith(`${namespace}/`));
+    if (deleted.length === 0) return [];
+    const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`);
+    const staying = pods.filter(({ metadata }) => metadata["deletionTimestamp"] === undefined);
+    const losses = deleted.flatMap((claim) =>
+      staying.flatMap((pod) => {
+        const { nodeName: node } = podSpec.parse(pod.spec);
+        const isHolder = mountedClaims(pod).some((name) => `${namespace}/${name}` === claim.name);
+        return isHolder && node !== undefined ? { ...claim, node } : [];
+      }),
+    );
+    return distinctClaimLosses(losses);
+  });
+}
