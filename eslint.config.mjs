@@ -152,13 +152,20 @@ function resource(name) {
 }
 
 /** A boundary that also holds for `import()`, as a call and as a type. */
-function strictBoundary(files, forbidden) {
+function strictBoundary(files, forbidden, more = []) {
   const source = `[source.value=/${forbidden.replaceAll("/", "\\x2f")}/]`;
   const selector = `:matches(ImportExpression, TSImportType)${source}`;
   const lazy = { selector, message: "CONTRIBUTING.md says what imports what." };
   const { rules } = boundary(files, forbidden);
-  return { files, rules: { ...rules, "no-restricted-syntax": ["error", ...PACKED, lazy] } };
+  return {
+    files,
+    rules: { ...rules, "no-restricted-syntax": ["error", ...PACKED, lazy, ...more] },
+  };
 }
+
+/** The commands of these folders change a site, so only operations/ending may report a success. */
+const WITH_ENDING = /^(recover|deploy|backups|machines|setup\/backups)\b/;
+const GREEN = { selector: "Literal[value=green]", message: "End the command with endCommand." };
 
 /** The rules for one folder of operations/. */
 function operation(folder) {
@@ -169,7 +176,8 @@ function operation(folder) {
     return `^${path.replaceAll(".", "\\.")}/[^/]+$`;
   });
   const forbidden = [...higher, up(...TOP), INSIDE_PROVIDER, WHOLE_SDK].join("|");
-  return strictBoundary([`operations/${folder}/*.ts`], forbidden);
+  const more = WITH_ENDING.test(folder) ? [GREEN] : [];
+  return strictBoundary([`operations/${folder}/*.ts`], forbidden, more);
 }
 const OPERATION_FOLDERS = new Set(
   readdirSync(`${import.meta.dirname}/operations`, { recursive: true })

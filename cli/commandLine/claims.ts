@@ -81,7 +81,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
 
 /** Adds `reattach` or `claims reattach`. */
 export function addReattachCommand(parent: Command, context: CliContext): void {
-  const { terminal, withStack } = context;
+  const { terminal, withStack, end } = context;
   parent
     .command("reattach")
     .description("give a released volume, or a directory on a worker, back to its claim")
@@ -90,7 +90,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
-      await reattachCommand(terminal, name, await withStack({ yes: false, ...flags }));
+      end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
     });
 }
 

@@ -62,7 +62,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runUndrain } = await import("../../operations/machines/drain.js");
-      await runUndrain(terminal, host, await shared());
+      end(await runUndrain(terminal, host, await shared()));
     });
 
   program

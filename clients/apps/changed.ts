@@ -7,7 +7,6 @@ import type { Trouble } from "../flux/health";
 import { readFlux } from "../flux/view";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { readSubstitutionMask } from "./secretValues";
-import { findUnreadyWorkloads, listAllWorkloads } from "./unready";
 import type { UnreadyWorkload } from "./unready";
 
 /**
@@ -19,36 +18,35 @@ export type ChangedObjects = readonly string[] | "unknown";
 /** helm-controller gives each object of a release the namespace of its HelmRelease. */
 const RELEASE_NAMESPACE = "helm.toolkit.fluxcd.io/namespace";
 
-/** Lists what Flux has not applied yet of the changed apps, and their unready workloads. */
-export async function findWaitingApps(
+const isChangedNamespace = (changed: ChangedObjects, namespace: string | undefined): boolean =>
+  changed === "unknown" || changed.some((title) => namespaceIn(title) === namespace);
+
+/** Whether this workload or pod belongs to one of the changed apps. */
+export const isOfChangedApp = (changed: ChangedObjects, { metadata }: KubeObject): boolean =>
+  isChangedNamespace(changed, metadata.namespace) ||
+  isChangedNamespace(changed, metadata.labels[RELEASE_NAMESPACE]);
+
+/**
+ * Lists what Flux has not applied yet of the changed apps. Read the workloads only afterwards, or
+ * their old versions could count as ready.
+ */
+export async function findUnappliedChanges(
   objects: ObjectApi,
   changed: ChangedObjects,
 ): Promise<UnreadyWorkload[]> {
-  const isChanged = (namespace: string | undefined): boolean =>
-    changed === "unknown" || changed.some((title) => namespaceIn(title) === namespace);
+  if (changed !== "unknown" && changed.length === 0) return [];
   // The Kustomizations of all apps usually share one namespace.
   const isAwaited = ({ title }: Trouble): boolean =>
     title.startsWith("HelmRelease ")
-      ? isChanged(namespaceIn(title))
+      ? isChangedNamespace(changed, namespaceIn(title))
       : changed === "unknown" || changed.includes(title);
-  const isOfChangedApp = ({ metadata }: KubeObject): boolean =>
-    isChanged(metadata.namespace) || isChanged(metadata.labels[RELEASE_NAMESPACE]);
 
-  // Each kind is read after the kind that applies it, or its old version could count as ready.
+  // Each kind is read after the kind that applies it.
   const kustomizations = await readFlux(objects, ["GitRepository", "Kustomization"]);
   const releases = await readFlux(objects, ["HelmRelease"]);
-  const workloads = await listAllWorkloads(objects);
   const troubles = [...fluxTroubles(kustomizations), ...fluxTroubles(releases)].filter(
     (trouble) => trouble.state !== "parked" && isAwaited(trouble),
   );
-  const unapplied = await describeUnapplied(objects, troubles);
-  return [...unapplied, ...(await findUnreadyWorkloads(objects, workloads, isOfChangedApp))];
-}
-
-async function describeUnapplied(
-  objects: ObjectApi,
-  troubles: readonly Trouble[],
-): Promise<UnreadyWorkload[]> {
   if (troubles.length === 0) return [];
   const titles = troubles.map(({ title }) => title);
   const mask = await readSubstitutionMask(objects, titles);

@@ -33,22 +33,40 @@ export async function listAllWorkloads(objects: ObjectApi): Promise<KubeObject[]
   return (await Promise.all(lists)).flat();
 }
 
-/**
- * Explains those of the workloads that are not ready, and the waiting pods that have another owner,
- * such as a Job or an operator. That takes at most four requests.
- */
+export const listAllPods = (objects: ObjectApi): Promise<KubeObject[]> =>
+  objects.list("/api/v1/pods", ONE_PAGE);
+
+/** Finds the apps that are not ready, and explains them. That takes at most four requests. */
 export async function findUnreadyWorkloads(
   objects: ObjectApi,
-  all: readonly KubeObject[],
-  isWatched: (object: KubeObject) => boolean = () => true,
+  workloads: readonly KubeObject[],
 ): Promise<UnreadyWorkload[]> {
-  const allPods = await objects.list("/api/v1/pods", ONE_PAGE);
-  const pods = allPods.filter(isWaiting);
-  const ready = allPods.filter((pod) => isConditionTrue(pod, "Ready"));
-  const suspects = [
-    ...all.filter(isWatched).flatMap((object) => suspectWorkload(object, pods) ?? []),
-    ...suspectOtherOwners(pods.filter(isWatched), ready, all),
-  ];
+  return explainUnreadyApps(objects, selectUnreadyApps(workloads, await listAllPods(objects)));
+}
+
+/**
+ * The workloads that are not ready, and the waiting pods that have another owner, such as a Job or
+ * an operator. Pure.
+ */
+export function selectUnreadyApps(
+  workloads: readonly KubeObject[],
+  pods: readonly KubeObject[],
+): UnreadyApp[] {
+  const waiting = pods.filter(isWaiting);
+  const running = new Set(pods.filter((pod) => isConditionTrue(pod, "Ready")).map(ownerTitle));
+  const ofOtherOwners = [...groupByOtherOwner(waiting, workloads)].flatMap(([title, own]) => {
+    const state = own.length === 1 ? "1 pod is not ready" : `${own.length} pods are not ready`;
+    const isDown = !running.has(title) && !NEVER_DOWN.some((kind) => title.startsWith(kind));
+    return own.slice(0, 1).map((pod) => ({ title, state, object: pod, pod, isDown }));
+  });
+  return [...workloads.flatMap((one) => judgeWorkload(one, waiting) ?? []), ...ofOtherOwners];
+}
+
+/** Adds the causes, and hides secret values. The result has the order of `suspects`. */
+export async function explainUnreadyApps(
+  objects: ObjectApi,
+  suspects: readonly UnreadyApp[],
+): Promise<UnreadyWorkload[]> {
   if (suspects.length === 0) return [];
   const titles = suspects.map(({ title }) => title);
   const [events, mask] = await Promise.all([
@@ -56,33 +74,37 @@ export async function findUnreadyWorkloads(
     readSubstitutionMask(objects, titles),
   ]);
   const warnings = events.map((event) => maskMessages(event, mask));
-  return suspects.map(({ title, state, subject, isPod, isDown }) => {
-    const explain = isPod ? mainCauseOfPod : mainCauseOfObject;
+  return suspects.map(({ title, state, object, pod, isDown }) => {
+    const subject = pod ?? object;
+    const explain = pod ? mainCauseOfPod : mainCauseOfObject;
     const cause = mask(explain(maskMessages(subject, mask), warnings));
     const namespace = mask(subject.metadata.namespace);
     return { workload: mask(title), namespace, state, cause, ...(isDown && { isDown }) };
   });
 }
 
-interface Suspect {
+export interface UnreadyApp {
+  /** `Deployment shop/web`. It can contain a secret value. */
   title: string;
   state: string;
-  /** What has the cause: a waiting pod, or else the workload. */
-  subject: KubeObject;
-  isPod: boolean;
+  /** The workload, or a pod of another owner. */
+  object: KubeObject;
+  /** A waiting pod, which has the cause. */
+  pod?: KubeObject | undefined;
   isDown: boolean;
 }
 
-function suspectWorkload(object: KubeObject, waiting: readonly KubeObject[]): Suspect | undefined {
+function judgeWorkload(object: KubeObject, waiting: readonly KubeObject[]): UnreadyApp | undefined {
   const state = whyWorkloadNotReady(object)?.why;
   if (state === undefined) return undefined;
   const pod = findOwnPod(object, waiting);
   // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
   if (pod === undefined && !lacksReadyPods(object)) return undefined;
-  const title = kubeTitle({ ...object.metadata, kind: object.kind });
-  const isDown = hasNoReadyPod(object);
-  return { title, state, subject: pod ?? object, isPod: pod !== undefined, isDown };
+  return { title: workloadTitle(object), state, object, pod, isDown: hasNoReadyPod(object) };
 }
+
+export const workloadTitle = ({ kind, metadata }: KubeObject): string =>
+  kubeTitle({ ...metadata, kind });
 
 const withOwners = z.object({
   ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
@@ -99,22 +121,16 @@ function ownerTitle(pod: KubeObject): string {
 const NEVER_DOWN = ["Job ", "Node "];
 
 /** Groups the pods that no workload selects by their owners. */
-function suspectOtherOwners(
-  waiting: readonly KubeObject[],
-  ready: readonly KubeObject[],
+export function groupByOtherOwner(
+  pods: readonly KubeObject[],
   workloads: readonly KubeObject[],
-): Suspect[] {
+): Map<string, KubeObject[]> {
   const byOwner = new Map<string, KubeObject[]>();
-  for (const pod of waiting) {
+  for (const pod of pods) {
     if (parsePod(pod).isTerminating || workloads.some((one) => isPodOf(one, pod))) continue;
     getOrCreate(byOwner, ownerTitle(pod), () => []).push(pod);
   }
-  const running = new Set(byOwner.size === 0 ? [] : ready.map(ownerTitle));
-  return [...byOwner].flatMap(([title, pods]) => {
-    const state = pods.length === 1 ? "1 pod is not ready" : `${pods.length} pods are not ready`;
-    const isDown = !running.has(title) && !NEVER_DOWN.some((kind) => title.startsWith(kind));
-    return pods.slice(0, 1).map((subject) => ({ title, state, subject, isPod: true, isDown }));
-  });
+  return byOwner;
 }
 
 /** Masks messages before they are shortened, which could leave a part of a secret. */

@@ -9,13 +9,12 @@ import { ownCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { findStackSiteFile } from "../../site/stack";
-import { describeApps } from "../deploy/web";
+import { printAppAccess } from "../ending/ending";
 import { CopyStackBackend, Locked } from "../lock/backend";
 import { kubeconfigInState, saveKubeconfig } from "../machines/kubeconfig";
 import { resolveStack } from "../pulumi/selection";
 import { loadSiteModel, hostsConfig, readWholeSite, siteFile } from "../stack/site";
 import { parseStackExport } from "../stack/state";
-import { formatStackFinding } from "../status/findingsText";
 import { CliError, EXIT, messageWithRemedy, failUsage } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { runInterruptibly } from "../terminal/interrupt";
@@ -67,9 +66,7 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
     // Only a tree has Services with a command.
     if (flags.json !== true && model.gitOps?.tree !== undefined) {
       const stack = run.leases.backend.qualified(copy.stack);
-      const { lines, findings } = await describeApps(terminal, { directory, stack }, [], true);
-      for (const line of lines) terminal.print(line);
-      for (const one of findings) terminal.print(formatStackFinding(one, terminal));
+      await printAppAccess(terminal, { directory, stack });
     }
     return EXIT.done;
   };

@@ -24,6 +24,7 @@ import {
   askToApplyPlan,
   isPlanEmpty,
   showPlanOrRefuse,
+  takeBaselineOfPlan,
   warnIfFoundingPastBackups,
 } from "./up";
 
@@ -99,8 +100,9 @@ async function applyReviewed(
     terminal.note(`The plan is the one of ${reviewed.place}.`);
   }
   if (takesOver) now.confirmation = allowVmTakeover(now.confirmation);
+  const before = await takeBaselineOfPlan(terminal, flags, now);
   await requireSameState();
-  return applyPlan(terminal, flags, args, now, onStart);
+  return applyPlan(terminal, { ...flags, args, onStart }, now, before);
 }
 
 /** True if nothing names a reviewed plan, and no workflow runs this command. */

@@ -1,15 +1,12 @@
 /** Checks after a run that Gitea has the repository, if that run could have left it without. */
 import { pollUntilSettled } from "../../base/wait";
+import type { OpenSite } from "../ending/baseline";
 import { NO_CHANGE_OPS } from "../plan/plan";
 import { listPlannedSteps } from "../pulumi/events";
 import { isResource, ownResourceType } from "../pulumi/resources";
 import { withOpenHosts } from "../stack/stackHosts";
-import { readStackState } from "../stack/state";
-import type { StackState } from "../stack/state";
-import { errorText } from "../terminal/errors";
-import { runInterruptibly } from "../terminal/interrupt";
-import type { StackFlags } from "../terminal/target";
-import type { Terminal } from "../terminal/terminal";
+import { asFault } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
 
 /** Gitea needs a moment after a restart of its worker. */
 const START_MS = 90_000;
@@ -31,29 +28,22 @@ export function doubtAboutRepository(eventLog: string): "push" | "member" | unde
 }
 
 /** Says what is wrong with Gitea. Undefined if it has the commit, or may be down. */
-export async function findRepositoryLack(
-  terminal: Terminal,
-  flags: StackFlags,
-  known?: StackState,
-): Promise<string | undefined> {
-  const look = async (state: StackState, signal: AbortSignal): Promise<string | undefined> => {
-    const push = state.resources.find((one) => isResource(one, "GitSeed"));
-    if (push === undefined) return undefined;
-    const { observed } = await pollUntilSettled(
+export async function findRepositoryLack({
+  terminal,
+  flags,
+  state,
+  hosts: { signal },
+}: OpenSite): Promise<StackFinding | undefined> {
+  const push = state.resources.find((one) => isResource(one, "GitSeed"));
+  if (push === undefined) return undefined;
+  const { observed, reason } = await terminal.during("looking at Gitea", () =>
+    pollUntilSettled(
       { deadline: Date.now() + START_MS, signal, pauseMs: PAUSE_MS },
       () => withOpenHosts(state, signal, (hosts) => hosts.observeResource(push, flags.directory)),
       (status) => status.observed !== undefined,
-    );
-    if (observed === undefined) return "Gitea does not answer";
-    return observed.status === "seeded" ? undefined : "Gitea lacks your commit";
-  };
-  try {
-    const state = known ?? (await readStackState(terminal, flags));
-    return await terminal.during("looking at Gitea", () =>
-      runInterruptibly((signal) => look(state, signal)),
-    );
-  } catch (error) {
-    terminal.note(errorText(error));
-    return "Gitea was not read";
-  }
+    ),
+  );
+  if (observed === undefined) return asFault("read", "Gitea", `Gitea does not answer\n${reason}`);
+  if (observed.status === "seeded") return undefined;
+  return asFault("health", "Gitea", "Gitea lacks your commit");
 }

@@ -1,119 +1,149 @@
-/** The last lines of an `up` that has succeeded: what is still wrong, and the next step. */
+/** What `up` and `apply` tell the ending: the effects of their plan, and the next step. */
 import { MASKED_SECRET } from "../../base/secretMask";
+import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import { ownCommand } from "../../contract/commands";
+import { GITEA_CLAIM } from "../../contract/names";
 import { list } from "../../contract/plural";
+import type { Baseline, OpenSite } from "../ending/baseline";
+import type { PlannedEffects } from "../ending/compare";
+import { openSiteAndEnd } from "../ending/ending";
+import type { Ending } from "../ending/ending";
+import { webCommandsInState } from "../ending/web";
 import { hideSecretsInFindings } from "../plan/build";
-import type { PreviewModel } from "../plan/model";
+import type { PreviewModel, ResourceChange } from "../plan/model";
 import { parseObservationNotices } from "../plan/notices";
 import { isFindingInMessage } from "../plan/report/findings";
 import { machinesWithEffect } from "../plan/report/overview";
 import { listPlannedSteps } from "../pulumi/events";
 import { isResource, selectResources } from "../pulumi/resources";
 import type { StackState } from "../stack/state";
-import { observeAfterRun, tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
-import { asFault, isFaultFinding } from "../status/findings/finding";
-import type { StackFinding } from "../status/findings/finding";
-import { listStackFindings } from "../status/findings/list";
-import { formatStackFinding, summarizeFindings } from "../status/findingsText";
-import { withHostsLeftOut } from "../status/observe";
 import { cliCommandForStack } from "../terminal/advice";
+import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { Reported } from "./preview";
 import { doubtAboutRepository, findRepositoryLack } from "./repository";
-import { describeApps } from "./web";
 
 /** An `up` that has succeeded. */
-interface FinishedUp {
+export interface FinishedUp {
   flags: StackFlags;
   plan: Reported;
   run: Pick<Reported, "events" | "notices">;
+  before: Baseline | "unchanged";
   /** The state after the run, if it is known. */
-  state: StackState | undefined;
+  state?: StackState | undefined;
 }
 
-/** The end of a run that has succeeded. The stack is "deployed" only if nothing was found. */
-export async function printUpResult(terminal: Terminal, up: FinishedUp): Promise<void> {
-  const { flags, plan, run } = up;
-  const { model, leftOut, stack } = plan;
-  const { findings, access } = await inspectResult(terminal, up);
-  // Without changes, the warnings of the plan stand right above.
-  const shown = model.changes.length === 0 ? model.warnings : [];
-  const details = [
-    ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
-    ...staleKubeconfigLines(model),
-    ...access,
-    ...findings
-      .filter((one) => !shown.some((warning) => isFindingInMessage(one, warning)))
-      .map((one) => formatStackFinding(one, terminal)),
-  ];
-  if (findings.length === 0) {
-    const result = terminal.paint("green", `${stack} is deployed.`);
-    const next = cliCommandForStack(flags, nextCommand(model, run.events));
-    terminal.print([`${result} Next: ${next}`, ...details].join("\n"));
-    return;
-  }
-  const lack = findings.some(isFaultFinding)
-    ? `it has ${summarizeFindings(findings)}`
-    : "an app is not ready";
-  const result = terminal.paint("yellow", `The plan is applied to ${stack}, but ${lack}.`);
-  terminal.print(
-    [...details, `${result} For details: ${cliCommandForStack(flags, "status")}`].join("\n"),
+export function endUp(terminal: Terminal, up: FinishedUp): Promise<ExitCode> {
+  const { flags, plan, run, before, state } = up;
+  const { model, stack, leftOut } = plan;
+  const isUnchanged = before === "unchanged";
+  const observed = parseObservationNotices(isUnchanged ? plan.notices : run.notices);
+  const ending: Ending = {
+    words: {
+      good: `${stack} is deployed.`,
+      done: `The plan is applied to ${stack}`,
+      next: `Next: ${cliCommandForStack(flags, nextCommand(model, run.events))}`,
+    },
+    before,
+    details: [
+      ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
+      ...staleKubeconfigLines(model),
+    ],
+    ...(isUnchanged ? { survey: observed } : { reported: observed.faults }),
+    redact: (findings) => hideSecretsInFindings(findings, plan),
+    // Without changes, the warnings of the plan stand right above.
+    isShown: (one) => isUnchanged && model.warnings.some((shown) => isFindingInMessage(one, shown)),
+  };
+  return openSiteAndEnd(terminal, flags, ending, { state, leftOut }, (site) =>
+    inspectGitOps(site, up, observed.faults),
   );
 }
 
-/** Finds the faults of the stack, and waits for the apps of this run. */
-async function inspectResult(
-  terminal: Terminal,
-  up: FinishedUp,
-): Promise<{ findings: StackFinding[]; access: string[] }> {
-  const { flags, plan, run, state } = up;
-  const { model } = plan;
+/** Looks at Gitea and Flux, on which it depends whether a wait for the apps is of any use. */
+async function inspectGitOps(
+  site: OpenSite,
+  { plan, run, before }: FinishedUp,
+  faults: RunObservations["faults"],
+): Promise<Partial<Ending>> {
   const doubt = doubtAboutRepository(run.events);
-  const ofGitea = doubt && (await findRepositoryLack(terminal, flags, state));
-  const seen = await observeResult(terminal, up);
-  const besidesFlux = seen.faults.filter((one) => !isResource(one, "FluxHandOver", "FluxWatch"));
-  const hasFluxFailed = besidesFlux.length < seen.faults.length;
-  // Flux has failed while Gitea was down. So its faults are stale, and all apps are read again.
-  const isRecovering = hasFluxFailed && doubt === "push" && ofGitea === undefined;
-  const byFlux = isRecovering ? "unknown" : objectsChangedByFlux(model);
-  const stopped = appsToComeBack(model);
-  const changed = byFlux === "unknown" ? byFlux : [...byFlux, ...stopped];
-  const isApplying = model.flux?.isPushed === true && !hasFluxFailed && ofGitea === undefined;
-  const needsTime = isRecovering || isApplying || stopped.length > 0;
-  const apps = await describeApps(terminal, flags, changed, needsTime, state);
-  const stack = tabulateRun(isRecovering ? { ...seen, faults: besidesFlux } : seen, state, flags);
-  const findings = [
-    ...(ofGitea ? [asFault("health", "Gitea", ofGitea)] : []),
-    ...listStackFindings(stack, Date.now()).filter(isFaultFinding),
-    ...apps.findings,
-  ];
-  return { findings: hideSecretsInFindings(findings, plan), access: apps.lines };
-}
-
-/** If nothing has changed, the observations of the preview still hold, and cost no login. */
-async function observeResult(
-  terminal: Terminal,
-  { flags, plan, run, state }: FinishedUp,
-): Promise<RunObservations> {
-  if (plan.model.changes.length === 0 || state === undefined) {
-    return parseObservationNotices(plan.notices);
+  const ofGitea = doubt && (await findRepositoryLack(site));
+  const planned = listPlannedEffects(plan);
+  if (await hasFluxFailed(site, faults, before === "unchanged")) {
+    // If Flux has failed because Gitea was down, all apps now catch up. Otherwise, none does.
+    planned.changed = doubt === "push" && ofGitea === undefined ? "unknown" : undefined;
   }
-  const { faults } = parseObservationNotices(run.notices);
-  return terminal.during("looking at the data", () =>
-    observeAfterRun(withHostsLeftOut(state, plan.leftOut), flags, faults),
-  );
+  return { planned, findings: ofGitea ? [ofGitea] : [], web: webCommandsInState(site.state) };
 }
 
-/**
- * The apps to wait for after a restart or a move of their worker. None if the plan leaves a VM
- * stopped, because its apps stay down on purpose.
- */
-export function appsToComeBack(model: PreviewModel): string[] {
-  if (machinesWithEffect(model, "stop").length > 0) return [];
-  return (model.stoppedApps ?? []).map(({ name }) => `App ${name}`);
+/** The run can have mended a fault that it has reported at its start. */
+async function hasFluxFailed(
+  { hosts, state, flags }: OpenSite,
+  faults: RunObservations["faults"],
+  areCurrent: boolean,
+): Promise<boolean> {
+  const suspects = state.resources.filter(
+    (one) =>
+      isResource(one, "FluxHandOver", "FluxWatch") && faults.some(({ urn }) => urn === one.urn),
+  );
+  if (areCurrent || suspects.length === 0) return suspects.length > 0;
+  const read = await hosts.observeResources(suspects, flags.directory);
+  return read.some((one) => (one.faults ?? []).length > 0);
+}
+
+/** Translates a plan for the comparison with the baseline. Pure. */
+export function listPlannedEffects({
+  model,
+  leftOut,
+}: Pick<Reported, "model" | "leftOut">): PlannedEffects {
+  const changed = appsToAwait(model);
+  return {
+    changed: changed.length === 0 ? undefined : changed,
+    mayRemoveApps: model.flux !== undefined || model.changes.some(changesObjects),
+    leavesNodeDown: leftOut.length > 0 || takesNodeAway(model),
+    isClaimChangePlanned: (claim) => plansToChangeClaim(model, claim),
+  };
+}
+
+const takesNodeAway = (model: PreviewModel): boolean =>
+  machinesWithEffect(model, "stop", "remove").length > 0 ||
+  (model.cluster?.steps ?? []).some(({ action }) => ["leave", "remove", "stop"].includes(action));
+
+const isOfKubernetes = ({ urn }: ResourceChange): boolean =>
+  parseUrn(urn).type.startsWith("kubernetes:");
+
+const changesObjects = (change: ResourceChange): boolean =>
+  isOfKubernetes(change) || isResource(change, "Seed", "GitSeed", "FluxHandOver", "K0sCluster");
+
+function appsToAwait(model: PreviewModel): ChangedObjects {
+  if (takesNodeAway(model)) return objectsChangedByFlux(model);
+  // The apps of a cluster or a worker that starts were not ready before.
+  const starts = model.cluster?.steps.some(({ action }) => action === "start") === true;
+  return starts ? "unknown" : objectsChangedByFlux(model);
+}
+
+function plansToChangeClaim({ flux, changes }: PreviewModel, claim: string): boolean {
+  const deletions = (flux?.kustomizations ?? [])
+    .flatMap((one) => one.changes)
+    .filter(({ action }) => action === "delete");
+  const isNamed = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions].some(
+    ({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`),
+  );
+  // The plan lists the removal of an add-on or of a program's object, but not the PVCs inside.
+  const removesObjects = changes.some(
+    (one) => /delete|replace/.test(one.op) && (isOfKubernetes(one) || isResource(one, "Seed")),
+  );
+  const movesGitea =
+    claim.endsWith(`/${GITEA_CLAIM}`) && changes.some((one) => isResource(one, "Seed"));
+  return isNamed || removesObjects || movesGitea;
+}
+
+function matchesMaskedText(masked: string, text: string): boolean {
+  const [start = "", ...rest] = masked.split(MASKED_SECRET);
+  const end = rest.at(-1);
+  return end === undefined ? text === start : text.startsWith(start) && text.endsWith(end);
 }
 
 /** What this run has made Flux change. */

@@ -4,6 +4,8 @@ import { parseUrn } from "../../base/urn";
 import { ownCommand } from "../../contract/commands";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { list } from "../../contract/plural";
+import { openSiteForBaseline } from "../ending/baseline";
+import type { PlannedEffects } from "../ending/compare";
 import { withLockCleanup } from "../lock/jobLock";
 import { problemsOfUp } from "../plan/build";
 import { describeInterruptedMoves } from "../plan/interruptedMoves";
@@ -21,11 +23,11 @@ import { hasUnconfirmedLoss } from "../pulumi/confirmation";
 import { runPulumiUp } from "../pulumi/engine";
 import type { EngineRun, EngineTarget, PulumiRunOutput } from "../pulumi/engine";
 import type { EngineDiagnostic } from "../pulumi/events";
-import type { OnPulumiStart } from "../pulumi/runner";
 import { refuseLockedStack } from "../pulumi/stackLock";
 import { watchState, exportAfterSuccessfulUp } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
-import { parseStackExport, readRecordedState } from "../stack/state";
+import { parseStackExport } from "../stack/state";
+import type { StackState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { askYesNo } from "../terminal/question";
@@ -34,13 +36,17 @@ import type { Terminal } from "../terminal/terminal";
 import { withObjectAdoption } from "./adoption";
 import { exitCodeOfFailedPreview, makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
-import { printUpResult } from "./result";
+import { endUp, listPlannedEffects } from "./result";
+import type { FinishedUp } from "./result";
 
-interface UpFlags extends EngineTarget {
+interface RunFlags extends EngineTarget {
+  /** Another command goes on afterwards. It gets the effects of the plan for its own ending. */
+  asStep?: (planned: PlannedEffects) => void;
+}
+
+interface UpFlags extends RunFlags {
   yes: boolean;
   takeOver?: boolean;
-  /** Another command goes on afterwards, and reports the result. */
-  isStep?: boolean;
 }
 
 export function upCommand(
@@ -61,29 +67,72 @@ async function planAndApply(
   check?: (plan: Reported) => void,
 ): Promise<ExitCode> {
   const [requireSameState] = await Promise.all([watchState(flags, "up"), refuseLockedStack(flags)]);
+  const { plan, exported } = await planBesideState(terminal, flags, args);
+  showPlanOrRefuse(terminal, plan, "");
+  if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
+  check?.(plan);
+  await warnIfFoundingPastBackups(terminal, flags, plan.model);
+
+  const agreed = await obtainConsent(terminal, flags, plan);
+  if (agreed === undefined) return EXIT.notReviewed;
+  const state = exported === undefined ? undefined : parseStackExport(exported);
+  if (exported !== undefined && isAlreadyRecorded(agreed, exported)) {
+    return end(terminal, flags, { plan: agreed, run: agreed, before: "unchanged", state });
+  }
+  const before = await takeBaselineOfPlan(terminal, flags, agreed, state);
+  await requireSameState();
+  return withLockCleanup(flags, (onStart) =>
+    applyPlan(terminal, { ...flags, args, onStart }, agreed, before),
+  );
+}
+
+/** Makes the plan. Meanwhile, it reads the state, which shows whether the run can be left out. */
+async function planBesideState(
+  terminal: Terminal,
+  flags: UpFlags,
+  args: readonly string[],
+): Promise<{ plan: Reported; exported: string | undefined }> {
   const [plan, exported] = await Promise.all([
     makePreviewReport(terminal, flags, args, ownCommand("up")),
     // An option for Pulumi can ask for anything of its run, so that run is never left out.
     args.length === 0 ? exportAfterSuccessfulUp(flags) : undefined,
   ]);
-  showPlanOrRefuse(terminal, plan, "");
-  if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
-  check?.(plan);
-  await warnIfFoundingPastBackups(terminal, flags, plan.model);
-  const takesOver = plan.model.takenOverVms !== undefined && flags.takeOver !== true;
-  if (takesOver && !(await askToTakeOverVms(terminal, plan.model, !flags.yes))) {
-    return EXIT.notReviewed;
-  }
-  if (takesOver || flags.takeOver === true) plan.confirmation = allowVmTakeover(plan.confirmation);
-  const mustAsk = !flags.yes && !isPlanEmpty(plan);
-  if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return EXIT.notReviewed;
-  if (exported !== undefined && isAlreadyRecorded(plan, exported)) {
-    if (!flags.isStep)
-      await printUpResult(terminal, { flags, plan, run: plan, state: parseStackExport(exported) });
-    return EXIT.done;
-  }
-  await requireSameState();
-  return withLockCleanup(flags, (onStart) => applyPlan(terminal, flags, args, plan, onStart));
+  return { plan, exported };
+}
+
+/** Asks the questions of a plan. Returns it with what the user has allowed, or else undefined. */
+async function obtainConsent(
+  terminal: Terminal,
+  { yes, takeOver = false }: UpFlags,
+  plan: Reported,
+): Promise<Reported | undefined> {
+  const takesOverVms = plan.model.takenOverVms !== undefined && !takeOver;
+  if (takesOverVms && !(await askToTakeOverVms(terminal, plan.model, !yes))) return undefined;
+  const mustAsk = !yes && !isPlanEmpty(plan);
+  if (mustAsk && !(await askToApplyPlan(terminal, plan, "Pass --yes."))) return undefined;
+  if (!takesOverVms && !takeOver) return plan;
+  return { ...plan, confirmation: allowVmTakeover(plan.confirmation) };
+}
+
+/** Reads the apps and the PVCs, unless the plan changes nothing. */
+export async function takeBaselineOfPlan(
+  terminal: Terminal,
+  flags: RunFlags,
+  { model, leftOut }: Reported,
+  state?: StackState,
+): Promise<FinishedUp["before"]> {
+  if (model.changes.length === 0 || flags.asStep !== undefined) return "unchanged";
+  return openSiteForBaseline(terminal, flags, { state, leftOut });
+}
+
+async function end(
+  terminal: Terminal,
+  flags: RunFlags,
+  up: Omit<FinishedUp, "flags">,
+): Promise<ExitCode> {
+  if (flags.asStep === undefined) return endUp(terminal, { ...up, flags });
+  flags.asStep(listPlannedEffects(up.plan));
+  return EXIT.done;
 }
 
 /** Loads the reader of backups only for a plan that founds a cluster. */
@@ -150,19 +199,12 @@ export async function askToApplyPlan(
  */
 export async function applyPlan(
   terminal: Terminal,
-  flags: Omit<UpFlags, "yes">,
-  args: readonly string[],
+  run: EngineRun & RunFlags,
   plan: Reported,
-  onStart?: OnPulumiStart,
+  before: FinishedUp["before"],
 ): Promise<ExitCode> {
-  const recording = await runPlan(terminal, { ...flags, args, onStart }, plan);
-  if (recording.exitCode === 0) {
-    if (flags.isStep) return EXIT.done;
-    // A step that needs the state tries again, and reports the error.
-    const state = await readRecordedState(terminal, flags).catch(() => undefined);
-    await printUpResult(terminal, { flags, plan, run: recording, state });
-    return EXIT.done;
-  }
+  const recording = await runPlan(terminal, run, plan);
+  if (recording.exitCode === 0) return end(terminal, run, { plan, run: recording, before });
   if (recording.isCancelled === true || !recording.hasShownProblems) {
     for (const line of describeInterruptedMoves(plan.notices, recording.events))
       terminal.note(line);

@@ -2,10 +2,15 @@
 import { hasReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
 import type { HostDrainActions } from "../../provider/commands/drain";
+import { takeBaseline } from "../ending/baseline";
+import type { OpenSite } from "../ending/baseline";
+import type { PlannedEffects } from "../ending/compare";
+import { endCommand } from "../ending/ending";
 import { printForeignCordons } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
+import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 
@@ -13,7 +18,7 @@ const SLOW_DRAIN_MS = 10_000;
 
 /** Drains the nodes on a hypervisor. Refuses if the cluster cannot work without that host. */
 export function runDrain(terminal: Terminal, host: string, flags: StackFlags): Promise<void> {
-  return onHost(terminal, host, flags, async (wanted, stackHosts) => {
+  return onHost(terminal, host, flags, async (wanted, site) => {
     const [what] = wanted.refusals();
     if (what !== undefined) {
       const remedy =
@@ -21,13 +26,14 @@ export function runDrain(terminal: Terminal, host: string, flags: StackFlags): P
         "running without any one host, spread the controllers over three hypervisors.";
       throw new CliError(`${host} is not drained: ${what}`, EXIT.failed, remedy);
     }
-    const timer = setTimeout(() => void warnIfOff(terminal, stackHosts, host), SLOW_DRAIN_MS);
+    const timer = setTimeout(() => void warnIfOff(terminal, site.hosts, host), SLOW_DRAIN_MS);
     const drained = await terminal
       .during(`draining ${host}`, wanted.drain)
       .finally(() => clearTimeout(timer));
     const names = drained.length === 0 ? "no member there has joined" : drained.join(", ");
     terminal.print(`${host} is drained: ${names}. ${wanted.describeQuorum()}`);
     terminal.print(`After your work: ${ownCommand(`undrain ${host}`)}`);
+    await printCordonsLeft(site, wanted);
   });
 }
 
@@ -44,23 +50,32 @@ async function warnIfOff(terminal: Terminal, stackHosts: StackHosts, host: strin
   }
 }
 
-export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<void> {
-  return onHost(terminal, host, flags, async (wanted) => {
+export function runUndrain(terminal: Terminal, host: string, flags: StackFlags): Promise<ExitCode> {
+  return onHost(terminal, host, flags, async (wanted, site) => {
+    const before = await takeBaseline(site);
     const names = await terminal.during(`undraining ${host}`, wanted.undrain);
-    const said =
+    await printCordonsLeft(site, wanted);
+    const done =
       names.length === 0
         ? `${host} has no drain to undo`
-        : `not drained any more: ${names.join(", ")}`;
-    terminal.print(said);
+        : `${host} is not drained any more: ${names.join(", ")}`;
+    // The apps that could not move were not ready before.
+    const planned: PlannedEffects = names.length === 0 ? {} : { changed: "unknown" };
+    return endCommand(site, { words: { good: `${done}.`, done }, before, planned });
   });
 }
 
-function onHost(
+const printCordonsLeft = (
+  { terminal, hosts, state }: OpenSite,
+  { members }: HostDrainActions,
+): Promise<void> => printForeignCordons(terminal, hosts.context(state.prefix), members);
+
+function onHost<T>(
   terminal: Terminal,
   host: string,
   flags: StackFlags,
-  work: (wanted: HostDrainActions, stackHosts: StackHosts) => Promise<void>,
-): Promise<void> {
+  work: (wanted: HostDrainActions, site: OpenSite) => Promise<T>,
+): Promise<T> {
   return withStackHosts(terminal, flags, async (stackHosts, state) => {
     const config = state.config.cluster;
     await stackHosts.refusePendingMoves();
@@ -70,7 +85,6 @@ function onHost(
       const remedy = `Hypervisors with members: ${[...hosts].sort().join(", ") || "none"}`;
       throw new CliError(`no member of a cluster runs on ${host}`, EXIT.usage, remedy);
     }
-    await work(wanted, stackHosts);
-    await printForeignCordons(terminal, stackHosts.context(state.prefix), wanted.members);
+    return work(wanted, { terminal, flags, state, hosts: stackHosts });
   });
 }

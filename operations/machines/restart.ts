@@ -6,6 +6,10 @@ import { ownCommand } from "../../contract/commands";
 import { describeClaimLoss } from "../../contract/deletedClaims";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
+import { takeBaseline } from "../ending/baseline";
+import type { Baseline } from "../ending/baseline";
+import { endCommand } from "../ending/ending";
+import type { Ending } from "../ending/ending";
 import { watchState } from "../pulumi/stacks";
 import { printForeignCordons, clusterIdentityInState } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
@@ -44,7 +48,7 @@ export async function restartCommand(
     // Names another run before the plan fails on its half-done work.
     if (hasMembers) await clusterLock.requireFree(context, command).catch(asBlocked);
     else refuseDuringUp(flags.stack, state);
-    const underLock = (work: (locked: Context) => Promise<void>): Promise<void> =>
+    const underLock = <T>(work: (locked: Context) => Promise<T>): Promise<T> =>
       hasMembers ? clusterLock.hold(context, work, command).catch(asBlocked) : work(context);
     const plan = await terminal
       .during("checking the VMs", () => planRestart(contextOf, state.resources, names))
@@ -58,14 +62,34 @@ export async function restartCommand(
         return EXIT.notReviewed;
       }
     }
-    await underLock(async ({ signal }) => {
-      await requireSameState();
-      await readAgain(stackHosts, context, plan);
+    const site = { terminal, flags, state, hosts: stackHosts };
+    const before = await underLock(async ({ signal }) => {
+      const [baseline] = await Promise.all([
+        takeBaseline(site),
+        requireSameState(),
+        readAgain(stackHosts, context, plan),
+      ]);
       await carryOut(terminal, (urn) => ({ ...contextOf(urn), signal }), plan);
+      return baseline;
     });
     if (hasMembers) await printForeignCordons(terminal, context, names);
-    return EXIT.done;
+    return endCommand(site, describeEnding(plan, before));
   });
+}
+
+function describeEnding(plan: RestartPlan, before: Baseline): Ending {
+  const names = namesIn(plan);
+  const isOne = names.length === 1;
+  const startsMember = plan.stages.flat().some(({ member, isRunning }) => member && !isRunning);
+  return {
+    words: {
+      good: `${list(names)} ${isOne ? "runs" : "run"} again.`,
+      done: `${list(names)} ${isOne ? "has" : "have"} restarted`,
+    },
+    before,
+    // The apps of a member that was off were not ready before.
+    planned: { changed: startsMember ? "unknown" : undefined },
+  };
 }
 
 function requireRecordedVms(names: readonly string[], stack: string, state: StackState): void {
@@ -175,7 +199,7 @@ async function carryOut(
   const left = new Set(namesIn(plan));
   const errors = await restartVms(contextOf, plan, (name) => {
     left.delete(name);
-    terminal.print(`${name} runs again.`);
+    terminal.note(`${name}: has started`);
   });
   if (errors.length === 0) return;
   throw new CliError(

@@ -81,7 +81,8 @@ const deployment = z.object({
 
 /** The resources of all packages in an exported state, and the operations that have not ended. */
 export function parseDeployment(text: string) {
-  const parsed = z.object({ deployment }).parse(JSON.parse(text)).deployment;
+  const parsed = z.object({ deployment }).safeParse(parseJson(text)).data?.deployment;
+  if (parsed === undefined) throw new Error("pulumi stack export has printed no state");
   return { resources: parsed.resources ?? [], pending: parsed.pending_operations ?? [] };
 }
 

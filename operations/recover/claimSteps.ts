@@ -1,6 +1,5 @@
 /** The steps of a recovery that give the claims their data. steps.ts has their order. */
 import { ProviderError } from "../../base/errors";
-import type { VolumeDirectory } from "../../clients/apps/directories";
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
@@ -8,9 +7,12 @@ import { errorText } from "../../contract/errors";
 import { list, plural } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { findStrayDirectories } from "../../observation/directories";
+import type { DiskSearch } from "../../observation/directories";
 import type { RestoreLosses } from "../backups/claims/restic";
 import { withClaimWork } from "../backups/claims/work";
 import { withSiteHosts } from "../stack/siteHosts";
+import { asFault, asWarning } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
 import { CliError, EXIT } from "../terminal/errors";
 import { describeClaimFate, describeOtherData, describeStrayDirectories } from "./claimText";
 import { recoverClaims } from "./cluster/claims";
@@ -23,7 +25,7 @@ const POD_START_MS = 600_000;
 /** The claims that lack their data, and what the user can do about it. */
 interface MissingData {
   claims: string[];
-  lines: string[];
+  findings: StackFinding[];
 }
 
 /**
@@ -32,7 +34,7 @@ interface MissingData {
  */
 export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingData> {
   const { terminal, record } = recovery;
-  if (record.claims.length === 0) return { claims: [], lines: [] };
+  if (record.claims.length === 0) return { claims: [], findings: [] };
   const open = new Set(record.claims.map(({ claim }) => claim));
   const failures: ProviderError[] = [];
   const reports = {
@@ -50,7 +52,9 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingDa
   );
   const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
   if (failures.every(needsUser)) {
-    return { claims: [...open], lines: failures.map((error) => errorText(error)) };
+    const object = `data of ${list([...open])}`;
+    const findings = failures.map(({ what, remedy = "" }) => asFault("data", object, what, remedy));
+    return { claims: [...open], findings };
   }
   for (const error of failures) terminal.note(`error: ${errorText(error)}`);
   const what = `the cluster runs, but ${plural(failures.length, "claim")} did not get the data`;
@@ -66,7 +70,10 @@ function refuseDamagedBackup(name: PvcName, { lost, cause }: RestoreLosses): nev
   );
 }
 
-/** Adds to the failed claims those that the plan has left to the user, or could not see. */
+/**
+ * Adds to the failed claims those that the plan has left to the user, or could not see. A disk that
+ * is not read may lack data or have newer data, so it is a finding too.
+ */
 export async function findDataStillMissing(
   recovery: Recovery,
   failed: MissingData,
@@ -78,21 +85,23 @@ export async function findDataStillMissing(
   return withSiteHosts(recovery, async (context) => {
     const lost = facts.cluster.state === "not read" ? await listClaimsWithoutData(context) : [];
     const further = lost.filter((claim) => !known.includes(claim));
-    const alsoLost =
-      `The data of ${list(further)} is lost too. For a plan: ` + ownCommand("recover");
-    const lines = [
-      ...failed.lines,
-      ...undecided.flatMap((one) => [
-        `${one.claim} ${describeClaimFate(one, facts)}.`,
-        ...describeOtherData(one),
-      ]),
-      ...(further.length > 0 ? [alsoLost] : []),
-      ...describeStrayDirectories(await findDataWithoutClaim(context, recovery)),
+    const findings = [
+      ...failed.findings,
+      ...undecided.map((one) => {
+        const what = `${one.claim} ${describeClaimFate(one, facts)}.`;
+        return asFault("data", `data of ${one.claim}`, what, ...describeOtherData(one));
+      }),
+      ...further.map((claim) => {
+        const remedy = `For a plan: ${ownCommand("recover")}`;
+        return asFault("data", `data of ${claim}`, `The data of ${claim} is lost too.`, remedy);
+      }),
+      ...judgeDisks(await findStrayDirectories(context, "whole"), recovery),
     ];
-    return { claims: [...known, ...further], lines };
+    return { claims: [...known, ...further], findings };
   });
 }
 
+/** The ending reads each claim again, and names those that it cannot judge. */
 async function listClaimsWithoutData(context: Context): Promise<string[]> {
   const all = await listPersistentVolumes(context.pool.cluster().objects(context));
   const volumes = await surveyVolumes(context, all, { vms: [], isCephLost: false, hasApi: true });
@@ -100,15 +109,24 @@ async function listClaimsWithoutData(context: Context): Promise<string[]> {
 }
 
 /** Leaves out the former directory of Gitea: `up` has filled a new volume for it. */
-async function findDataWithoutClaim(
-  context: Context,
+function judgeDisks(
+  { directories, unread }: DiskSearch,
   { model, plan }: Recovery,
-): Promise<VolumeDirectory[]> {
+): StackFinding[] {
   const gitea = model.gitOps?.seeds.find(({ name }) => name === "gitea");
   const ofGitea = plan.facts.directories.filter(({ pod }) =>
     pod?.startsWith(`${gitea?.releases[0]?.namespace ?? ""}/`),
   );
-  return (await findStrayDirectories(context, "whole")).directories.filter(
+  const strays = directories.filter(
     ({ volume, isEmpty }) => !isEmpty && !ofGitea.some((one) => one.volume === volume),
   );
+  const [what, ...more] = describeStrayDirectories(strays).map((line) => line.trim());
+  return [
+    ...(what ? [asWarning("data", "directories without a volume", what, ...more)] : []),
+    ...unread.map(({ vm, failure = `${vm} does not answer over SSH` }) => {
+      const part = `the disks of ${vm}`;
+      const remedy = `They may have an app's newest data. To search again: ${ownCommand("status")}`;
+      return asFault("read", part, `Not read: ${part}\n${failure}`, remedy);
+    }),
+  ];
 }

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand } from "../../contract/commands";
+import { openSiteAndEnd } from "../ending/ending";
 import { withJobLock } from "../lock/jobLock";
 import { watchState } from "../pulumi/stacks";
 import { loadSiteModel } from "../stack/site";
@@ -20,6 +21,7 @@ import { findSiteLosses } from "./losses";
 import { planRecovery } from "./plan";
 import type { RecoveryOptions, RecoveryPlan } from "./plan";
 import { formatRecoveryPlan } from "./planText";
+import { describeRecoveryEnding } from "./result";
 import { changedSincePlan, requireSameSite } from "./runs";
 import { refuseAnsweringVms, surveySite } from "./site";
 import { withStackForRecovery } from "./stack";
@@ -74,7 +76,7 @@ async function recover(
   await confirmByTypingName(terminal, `Type ${name} to recover: `, name, options.confirm, signal);
   await keepStack();
 
-  const faults = await withClusterLocked(site, (locked) =>
+  const outcome = await withClusterLocked(site, (locked) =>
     withJobLock(terminal, { ...flags, recoverLock: true }, async (onStart) => {
       await requireSameState();
       await requireSameLosses(locked, state, plan, options);
@@ -85,7 +87,7 @@ async function recover(
     const remedy = `Continue it before anything else: ${ownCommand("recover")}`;
     throw new CliError("the recovery was cancelled before its end", EXIT.failed, remedy);
   });
-  return reportResult(terminal, name, plan, faults);
+  return openSiteAndEnd(terminal, flags, describeRecoveryEnding(name, plan, outcome));
 }
 
 /** The runs of Pulumi in the work share the lock. */
@@ -117,21 +119,4 @@ async function requireSameLosses(
     if (!isDeepStrictEqual(losses, plan.losses)) throw changedSincePlan("what is lost");
     await refuseAnsweringVms(context, site.model, survey, losses);
   });
-}
-
-function reportResult(
-  terminal: Terminal,
-  name: string,
-  plan: RecoveryPlan,
-  left: string[],
-): ExitCode {
-  if (left.length > 0) {
-    const result = terminal.paint("yellow", `${name} runs, but is not whole yet.`);
-    terminal.print([...left, `${result} For details: ${ownCommand("status")}`].join("\n"));
-    return EXIT.findings;
-  }
-  const isNew = plan.losses.isClusterLost && plan.backup === undefined;
-  const result = terminal.paint("green", `${name} is recovered.`);
-  terminal.print(`${result} Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`);
-  return EXIT.done;
 }

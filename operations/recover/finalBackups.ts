@@ -9,30 +9,36 @@ import type { Context } from "../../provider/lifecycle/resource";
 import { backUpClaimsAndReport } from "../backups/claims/command";
 import { withClaimWork } from "../backups/claims/work";
 import { backUpClusterAndReport } from "../backups/cluster/backup";
+import { asFault } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
 import { errorText } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 
 const CLUSTER_SECONDS = 3600;
 
 /**
- * Returns a line for each backup that is missing. `waiting`: the claims that lack their data. K8up
+ * Returns a fault for each backup that is missing. `waiting`: the claims that lack their data. K8up
  * backs up whole namespaces, and a lost volume would keep its pod from starting.
  */
 export async function makeFinalBackups(
   context: Context,
   terminal: Terminal,
   waiting: readonly string[],
-): Promise<string[]> {
+): Promise<StackFinding[]> {
   const { cluster } = context.pool.config;
   if (cluster === undefined) return [];
-  const missing: string[] = [];
+  const missing: StackFinding[] = [];
   const attempt = async (what: string, words: string, work: () => Promise<boolean>) => {
     const isDone = await work().catch((error: unknown) => {
       context.signal.throwIfAborted();
       terminal.note(`error: ${errorText(error)}`);
       return false;
     });
-    if (!isDone) missing.push(`The backup of ${what} has failed. Repeat it: ${ownCommand(words)}`);
+    if (isDone) return;
+    const remedy = `Repeat it: ${ownCommand(words)}`;
+    missing.push(
+      asFault("backup", `backup of ${what}`, `The backup of ${what} has failed.`, remedy),
+    );
   };
 
   if (cluster.backup !== undefined) {
@@ -45,7 +51,8 @@ export async function makeFinalBackups(
       const words = `claims backup ${namespace}`;
       if (waiting.some((claim) => claim.startsWith(`${namespace}/`))) {
         const later = `When they have their data: ${ownCommand(words)}`;
-        missing.push(`The claims of ${namespace} have no new backup. ${later}`);
+        const what = `The claims of ${namespace} have no new backup.`;
+        missing.push(asFault("backup", `backup of ${namespace}`, what, later));
       } else {
         await attempt(namespace, words, () => backUpClaimsAndReport(terminal, work, schedule));
       }

@@ -3,12 +3,8 @@
  * plans again, and takes what is left.
  */
 import { endsInTime, pollUntilSettled, within } from "../../base/wait";
-import {
-  describeUnreadyWorkload,
-  findUnreadyWorkloads,
-  listAllWorkloads,
-} from "../../clients/apps/unready";
-import type { UnreadyWorkload } from "../../clients/apps/unready";
+import { findUnreadyWorkloads, listAllWorkloads } from "../../clients/apps/unready";
+import { ownCommand } from "../../contract/commands";
 import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import { removeRecoveryRecord, writeRecoveryRecord } from "../../observation/recoveryRecord";
@@ -16,6 +12,8 @@ import type { OnPulumiStart } from "../pulumi/runner";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
 import type { SiteAccess } from "../stack/siteHosts";
+import { asFault } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
 import { isClaimStep } from "./claimFacts";
 import type { ClaimFate } from "./claimFacts";
 import { findDataStillMissing, giveClaimsTheirData } from "./claimSteps";
@@ -34,12 +32,17 @@ import type { Recovery } from "./runs";
 
 const APPS_SECONDS = 300;
 
-/** Returns what is still wrong. */
+export interface RecoveryOutcome {
+  /** What is still missing. */
+  failures: StackFinding[];
+  areAppsReady: boolean;
+}
+
 export async function carryOutRecovery(
   site: SiteAccess,
   plan: RecoveryPlan,
   onStart: OnPulumiStart | undefined,
-): Promise<string[]> {
+): Promise<RecoveryOutcome> {
   const recovery: Recovery = { ...site, plan, record: buildRecord(plan), onStart };
 
   await recordBeginning(recovery);
@@ -52,12 +55,12 @@ export async function carryOutRecovery(
   await deployWithoutData(recovery);
   const failed = await giveClaimsTheirData(recovery);
   const missing = await findDataStillMissing(recovery, failed);
-  const unready = missing.claims.length === 0 ? await awaitApps(recovery) : [];
+  const areAppsReady = missing.claims.length === 0 && (await awaitApps(recovery));
   const withoutBackup = await backUpAgain(recovery, missing.claims);
   const unsettled = await deployUntilSettled(recovery);
   await recordEnd(recovery);
 
-  return [...missing.lines, ...unready, ...withoutBackup, ...unsettled];
+  return { failures: [...missing.findings, ...withoutBackup, ...unsettled], areAppsReady };
 }
 
 function buildRecord({ survey, losses, claims, record, facts }: RecoveryPlan): RecoveryRecord {
@@ -87,32 +90,35 @@ async function deployWithoutData(recovery: Recovery): Promise<void> {
   await runRecoveryUp(recovery, { adoptsObjects: true, areClaimsPending });
 }
 
-/** Returns a line for each app that does not become ready in time. */
-async function awaitApps(recovery: Recovery): Promise<string[]> {
-  if (recovery.model.cluster === undefined) return [];
+/** The backups need K8up, and each app's volume. Returns whether all are ready in time. */
+async function awaitApps(recovery: Recovery): Promise<boolean> {
+  if (recovery.model.cluster === undefined) return true;
   return withSiteHosts(recovery, async (context) => {
     const objects = context.pool.cluster().objects(context);
-    let unready: UnreadyWorkload[] = [];
+    let areReady = false;
     const look = async (): Promise<void> => {
-      unready = await findUnreadyWorkloads(objects, await listAllWorkloads(objects));
-      if (unready[0] !== undefined) context.status(`waiting for the ${unready[0].workload}`);
+      const [first] = await findUnreadyWorkloads(objects, await listAllWorkloads(objects));
+      if (first !== undefined) context.status(`waiting for the ${first.workload}`);
+      areReady = first === undefined;
     };
     const pace = { ...within(context, APPS_SECONDS), pauseMs: 2000 };
-    const ready = pollUntilSettled(pace, look, () => unready.length === 0);
+    const ready = pollUntilSettled(pace, look, () => areReady);
     await withClusterApi(context, "the apps", () => endsInTime(ready));
     context.signal.throwIfAborted();
-    return unready.map(describeUnreadyWorkload);
+    return areReady;
   });
 }
 
-/** The last backups have the lost volumes. Returns a line for each new one that is missing. */
-const backUpAgain = (recovery: Recovery, waiting: readonly string[]): Promise<string[]> =>
+/** The last backups have the lost volumes. Returns a fault for each missing new one. */
+const backUpAgain = (recovery: Recovery, waiting: readonly string[]): Promise<StackFinding[]> =>
   withSiteHosts(recovery, (context) => makeFinalBackups(context, recovery.terminal, waiting));
 
-/** The first run ends the adoption of objects. Returns a line if a second one still has changes. */
-async function deployUntilSettled(recovery: Recovery): Promise<string[]> {
+/** The first run ends the adoption of objects. Returns a fault if a second one has changes. */
+async function deployUntilSettled(recovery: Recovery): Promise<StackFinding[]> {
   const first = await runRecoveryUp(recovery);
   if (first === "unchanged") return [];
   const second = await runRecoveryUp(recovery);
-  return second === "unchanged" ? [] : ["The preview still has changes."];
+  if (second === "unchanged") return [];
+  const remedy = `To see them: ${ownCommand("up")}`;
+  return [asFault("unfinished", "the preview", "The preview still has changes.", remedy)];
 }

@@ -19,6 +19,8 @@ export interface StackCluster {
   context: Context;
   /** SHA-256 of the CA in the state. Undefined if no `up` has recorded the cluster. */
   caFingerprint: string | undefined;
+  state: StackState;
+  hosts: StackHosts;
 }
 
 /**
@@ -51,7 +53,7 @@ export function openStackCluster(
     deadline: Date.now() + WORK_SECONDS * 1000,
     workSeconds: WORK_SECONDS,
   };
-  return { context, caFingerprint };
+  return { context, caFingerprint, state, hosts: stackHosts };
 }
 
 /**

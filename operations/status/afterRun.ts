@@ -5,9 +5,8 @@ import { takeDataSurvey } from "../../observation/data";
 import type { DataSurvey } from "../../observation/data";
 import { ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
-import { withOpenHosts } from "../stack/stackHosts";
+import type { StackHosts } from "../stack/stackHosts";
 import type { StackState } from "../stack/state";
-import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import { NOTHING_OBSERVED } from "./findings/observedStack";
 import type { ObservedStack } from "./findings/observedStack";
@@ -19,29 +18,26 @@ export interface RunObservations {
 }
 
 /** Takes the survey, and reads the resources of `faults` again, which the run may have repaired. */
-export function observeAfterRun(
+export async function observeAfterRun(
+  hosts: StackHosts,
   state: StackState,
   { directory }: StackFlags,
   faults: RunObservations["faults"],
 ): Promise<RunObservations> {
   const suspects = state.resources.filter(({ urn }) => faults.some((one) => one.urn === urn));
-  return runInterruptibly((signal) =>
-    withOpenHosts(state, signal, async (hosts) => {
-      const surveys = state.resources.map(({ urn, type, inputs }) =>
-        takeDataSurvey(hosts.context(urn), ownResourceType({ type }) ?? "", inputs, "claims"),
-      );
-      const read = await hosts.observeResources(suspects, directory);
-      const gaps = read
-        .filter(({ condition }) => condition === "unread")
-        .map(({ resource, reason }) => asUnread({ part: urnLabel(resource.urn), reason }));
-      return {
-        faults: read.flatMap((one) =>
-          (one.faults ?? []).map((text) => ({ urn: one.resource.urn, text })),
-        ),
-        surveys: [{ gaps }, ...(await Promise.all(surveys))].filter((one) => one !== undefined),
-      };
-    }),
+  const surveys = state.resources.map(({ urn, type, inputs }) =>
+    takeDataSurvey(hosts.context(urn), ownResourceType({ type }) ?? "", inputs, "claims"),
   );
+  const read = await hosts.observeResources(suspects, directory);
+  const gaps = read
+    .filter(({ condition }) => condition === "unread")
+    .map(({ resource, reason }) => asUnread({ part: urnLabel(resource.urn), reason }));
+  return {
+    faults: read.flatMap((one) =>
+      (one.faults ?? []).map((text) => ({ urn: one.resource.urn, text })),
+    ),
+    surveys: [{ gaps }, ...(await Promise.all(surveys))].filter((one) => one !== undefined),
+  };
 }
 
 export function tabulateRun(

@@ -24,12 +24,12 @@ export function countFindings(findings: readonly StackFinding[]): string {
   return list(counts);
 }
 
-const nameObjects = (findings: readonly StackFinding[]): string =>
+export const nameFindingObjects = (findings: readonly StackFinding[]): string =>
   shortList(MAX_OBJECTS, [...new Set(findings.map(({ object }) => safeLine(object)))]);
 
 /** `2 faults and 1 note: hv1, backups of shop, Deployment shop/web` */
 export const summarizeFindings = (findings: readonly StackFinding[]): string =>
-  `${countFindings(findings)}: ${nameObjects(findings)}`;
+  `${countFindings(findings)}: ${nameFindingObjects(findings)}`;
 
 /** Answers "is anything down or at risk?": no, yes, or that it was not checked. */
 function formatVerdict(findings: readonly StackFinding[], terminal: Terminal): string {
@@ -39,7 +39,7 @@ function formatVerdict(findings: readonly StackFinding[], terminal: Terminal): s
   const isHarmless = unread.length === 0 && hasOnlyNotes(found);
   const parts = [
     found.length > 0 && (isHarmless ? "No faults, but " : "") + summarizeFindings(found),
-    unread.length > 0 && `Not checked: ${nameObjects(unread)}`,
+    unread.length > 0 && `Not checked: ${nameFindingObjects(unread)}`,
   ];
   const verdict = parts.filter(Boolean).join(". ");
   return terminal.paint(findings.some(isFaultFinding) ? "red" : "yellow", verdict);

@@ -14,8 +14,14 @@ import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list, plural } from "../../../contract/plural";
+import { takeBaseline } from "../../ending/baseline";
+import type { OpenSite } from "../../ending/baseline";
+import { planToAttach } from "../../ending/compare";
+import { endCommand } from "../../ending/ending";
+import type { Ending } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
 import { explainCheckFault } from "../../status/findings/dailyCheck";
+import { asFault } from "../../status/findings/finding";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
@@ -29,6 +35,7 @@ import type { ClaimRestorePlan } from "./plan";
 import type { ClaimWork } from "./pods";
 import type { RestoreLosses } from "./restic";
 import { restoreClaims } from "./restore";
+import type { RestoredClaim } from "./restore";
 import { withClaimWork } from "./work";
 import type { ClaimWorkWithHosts } from "./work";
 
@@ -44,10 +51,12 @@ export interface ClaimRestoreFlags extends StackFlags {
 function withClaims(
   terminal: Terminal,
   flags: StackFlags,
-  use: (work: ClaimWorkWithHosts) => Promise<ExitCode>,
+  use: (work: ClaimWorkWithHosts, site: OpenSite) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  return withStackCluster(terminal, flags, ({ context }) =>
-    withClaimWork(within(context, WORK_SECONDS), use),
+  return withStackCluster(terminal, flags, ({ context, state, hosts }) =>
+    withClaimWork(within(context, WORK_SECONDS), (work) =>
+      use(work, { terminal, flags, state, hosts }),
+    ),
   );
 }
 
@@ -179,15 +188,15 @@ export function claimsRestoreCommand(
   if (snapshot !== undefined && names.length > 1) {
     failUsage("a snapshot has the data of only one claim", "Pass one claim with --snapshot.");
   }
-  return withClaims(terminal, flags, async (work) => {
+  return withClaims(terminal, flags, async (work, site) => {
     const { call, isDataGone } = work;
     const plans: ClaimRestorePlan[] = [];
-    let code: ExitCode = EXIT.done;
+    const errors: ProviderError[] = [];
     // A claim without a usable backup must not hold up the others.
     const onFailure = (error: ProviderError): void => {
       if (names.length === 1) throw error;
       terminal.note(`error: ${errorText(error)}`);
-      code = EXIT.failed;
+      errors.push(error);
     };
     for (const name of names) {
       try {
@@ -199,13 +208,14 @@ export function claimsRestoreCommand(
         onFailure(error);
       }
     }
-    if (plans.length === 0) return code;
+    if (plans.length === 0) return errors.length > 0 ? EXIT.failed : EXIT.done;
 
     terminal.note(plans.map(planText).join("\n"));
     const question = `Restore in the stack ${parseUrn(call.urn).stack}?`;
     const agrees = yes || (await askYesNo(question, "Pass --yes.", false, call.signal));
     if (!agrees) throw new CliError("nothing was restored", EXIT.usage);
 
+    const before = await takeBaseline(site);
     const restored = await restoreClaims(work, plans, {
       onFailure,
       async confirmLosses(name, losses) {
@@ -225,9 +235,23 @@ export function claimsRestoreCommand(
       );
       if (replaced.length > 0) terminal.print(`  Released: ${list(replaced)}`);
     }
-    terminal.print(`To see whether the apps are ready: ${ownCommand("status")}`);
-    return code;
+    const code = await endCommand(site, { ...describeRestore(restored, errors.length), before });
+    return errors.length > 0 ? EXIT.failed : code;
   });
+}
+
+/** `failed`: the number of PVCs whose errors are on the screen. */
+function describeRestore(
+  restored: readonly RestoredClaim[],
+  failed: number,
+): Omit<Ending, "before"> {
+  const count = `${plural(restored.length, "PVC")} ${restored.length === 1 ? "is" : "are"}`;
+  const what = `The restore has failed for ${plural(failed, "PVC")}. The errors are above.`;
+  return {
+    words: { good: `${count} restored, and each app is ready.`, done: `${count} restored` },
+    planned: planToAttach(restored),
+    failures: failed === 0 ? [] : [asFault("data", "the restore", what)],
+  };
 }
 
 function lossesText(name: PvcName, { lost, items, cause }: RestoreLosses): string {

@@ -4,9 +4,14 @@ import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
 import { isVolumeDataGone } from "../../../observation/apps";
+import { takeBaseline } from "../../ending/baseline";
+import { planToAttach } from "../../ending/compare";
+import { endCommand } from "../../ending/ending";
+import type { Ending } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT } from "../../terminal/errors";
+import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
@@ -25,8 +30,10 @@ export function reattachCommand(
   terminal: Terminal,
   name: string,
   flags: ReattachFlags,
-): Promise<void> {
-  return withStackCluster(terminal, flags, async ({ context }) => {
+): Promise<ExitCode> {
+  return withStackCluster(terminal, flags, async ({ context, state, hosts }) => {
+    const site = { terminal, flags, state, hosts };
+    const before = await takeBaseline(site);
     const { stack } = parseUrn(context.urn);
     const question = `Restart them in the stack ${stack}?`;
     const confirm = async (
@@ -47,7 +54,7 @@ export function reattachCommand(
         ? adoptVolumeDirectory(api, context, adoption, request)
         : reattachVolume(api, context, request);
     });
-    terminal.print(resultText(stack, done));
+    return endCommand(site, { ...describeResult(stack, done), before });
   });
 }
 
@@ -63,15 +70,20 @@ function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boo
   return [`${first} These pods restart:`, ...lines].join("\n");
 }
 
-function resultText(stack: string, done: ReattachResult): string {
-  const { volume, size, claim, isBound, replaced } = done;
+function describeResult(stack: string, result: ReattachResult): Omit<Ending, "before"> {
+  const { volume, size, claim, isBound, replaced } = result;
   if (!isBound) {
-    return (
-      `The volume ${volume} is reserved for the next claim ${claim} of ${stack}.\n` +
+    const done = `The volume ${volume} is reserved for the next claim ${claim} of ${stack}`;
+    const next =
       `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
-      `for more than ${size} or for other access modes, repeat this command then.`
-    );
+      `for more than ${size} or for other access modes, repeat this command then.`;
+    const planned = { isClaimChangePlanned: (one: string): boolean => one === claim };
+    return { words: { good: `${done}.`, done }, details: [next], planned };
   }
-  const kept = replaced.length === 0 ? "" : `\nKept as released: ${list(replaced)}`;
-  return `The claim ${claim} of ${stack} has the volume ${volume} (${size}).${kept}`;
+  const done = `The claim ${claim} of ${stack} has the volume ${volume} (${size})`;
+  return {
+    words: { good: `${done}.`, done },
+    details: replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`],
+    planned: planToAttach([result]),
+  };
 }

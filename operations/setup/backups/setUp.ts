@@ -13,6 +13,9 @@ import { backUpEverything } from "../../backups/all";
 import type { BackupParts } from "../../backups/all";
 import { claimsCheckCommand } from "../../backups/claims/command";
 import { upCommand } from "../../deploy/up";
+import { openSiteForBaseline } from "../../ending/baseline";
+import type { PlannedEffects } from "../../ending/compare";
+import { openSiteAndEnd } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";
@@ -59,20 +62,27 @@ export async function backupSetUpCommand(
   if (address !== undefined && !added.hasNewCredentials) terminal.note(KEPT_CREDENTIALS);
 
   const again = ["backup setup", ...named.map((name) => `-n ${name}`)].join(" ");
+  const before = await openSiteForBaseline(terminal, flags);
+  let planned: PlannedEffects = {};
+  const asStep = (effects: PlannedEffects): void => void (planned = effects);
   const steps: (() => Promise<ExitCode>)[] = [
-    () => upCommand(terminal, { ...flags, yes, isStep: true }, []),
+    () => upCommand(terminal, { ...flags, yes, asStep }, []),
     () => awaitFlux(terminal, flags, added),
     () => backUpEverything(terminal, flags, partsToBackUp(added)),
     ...(added.hasCheck ? [() => claimsCheckCommand(terminal, flags)] : []),
   ];
-  let code: ExitCode = EXIT.done;
   for (const step of steps) {
-    code = await step().catch((error: unknown) => noteFailure(terminal, error));
-    if (code !== EXIT.done) break;
+    const code = await step().catch((error: unknown) => noteFailure(terminal, error));
+    if (code === EXIT.done) continue;
+    terminal.note(`The backups are not set up yet. To continue: ${ownCommand(again)}`);
+    return code;
   }
-  if (code === EXIT.done) terminal.print(`\n${describeResult(added, flags)}`);
-  else terminal.note(`The backups are not set up yet. To continue: ${ownCommand(again)}`);
-  return code;
+  terminal.print(`\n${describeBackups(added, flags)}\n`);
+  const words = {
+    good: `The backups of ${flags.stack} are set up.`,
+    done: `The first backups of ${flags.stack} are made`,
+  };
+  return openSiteAndEnd(terminal, flags, { words, before, planned });
 }
 
 function noteFailure(terminal: Terminal, error: unknown): ExitCode {
@@ -146,7 +156,7 @@ export function describeUnapplied(
   });
 }
 
-function describeResult(added: BackupsInTree, { stack }: StackFlags): string {
+function describeBackups(added: BackupsInTree, { stack }: StackFlags): string {
   const { site, tree, ofStack, repository, hasCheck, hasStackKey } = added;
   const toKeep = [
     `this repository, with Pulumi.${bareStackName(stack)}.yaml`,
@@ -155,7 +165,7 @@ function describeResult(added: BackupsInTree, { stack }: StackFlags): string {
     "your SSH key for the hosts",
   ];
   return [
-    `The backups of ${stack} are set up.${repository ? ` Their address:\n  ${repository}` : ""}`,
+    ...(repository ? [`The address of the backups:\n  ${repository}`] : []),
     hasCheck ? describeClusterBackups(site) : NO_CHECK,
     ...(hasCheck && !hasPingUrl(tree, ofStack) ? [NO_ALARM] : []),
     ...(partsToBackUp(added).claims

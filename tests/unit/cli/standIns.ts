@@ -74,6 +74,7 @@ export function useStandIns(): void {
     };
     for (const name of ["calls", "before"]) rmSync(place(name), { force: true });
     forge.pulls["merged"] = [{ number: 7, merged_at: "now", merge_commit_sha: "merged" }];
+    writeFileSync(place("outputs"), JSON.stringify({ deployment: {} }));
     writeFileSync(place("config"), "{}");
     writeFileSync(place("history"), "[]");
     writeFileSync(place("selected"), "organization/site/prod\n");

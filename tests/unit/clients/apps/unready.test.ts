@@ -1,15 +1,27 @@
 /** Which workloads are not ready and why, in the whole cluster and among the apps of a commit. */
-import { awaitReadyApps } from "../../../../operations/deploy/appAddresses";
-import { findWaitingApps } from "../../../../clients/apps/changed";
+import { findUnappliedChanges, isOfChangedApp } from "../../../../clients/apps/changed";
+import type { ChangedObjects } from "../../../../clients/apps/changed";
 import { findIdleServices } from "../../../../clients/apps/idle";
 import {
   describeUnreadyWorkload,
+  explainUnreadyApps,
   findUnreadyWorkloads,
+  listAllPods,
   listAllWorkloads,
+  selectUnreadyApps,
 } from "../../../../clients/apps/unready";
 import { FLUX_KIND_TABLE } from "../../../../clients/flux/view";
 import { HELM_RELEASES_PATH } from "../../../../clients/helm/helmReleases";
+import type { ObjectApi } from "../../../../clients/kube/objectClient";
 import { DEPLOYMENTS, PODS, READY, clusterWith, pod, workload } from "./objects";
+
+/** What the ending of a command waits for after these changes. */
+async function findWaitingApps(objects: ObjectApi, changed: ChangedObjects) {
+  const unapplied = await findUnappliedChanges(objects, changed);
+  const unready = selectUnreadyApps(await listAllWorkloads(objects), await listAllPods(objects));
+  const own = unready.filter(({ object }) => isOfChangedApp(changed, object));
+  return [...unapplied, ...(await explainUnreadyApps(objects, own))];
+}
 
 afterEach(() => jest.useRealTimers());
 
@@ -243,18 +255,5 @@ describe("the apps of a commit", () => {
   ])("with %j wait for %j", async (changed, expected) => {
     const waiting = await findWaitingApps(objects, changed);
     expect(waiting.map((one) => one.workload)).toEqual(expected);
-  });
-
-  test("are awaited until they are ready, or the time is over", async () => {
-    jest.useFakeTimers();
-    const { signal } = new AbortController();
-    const ready = clusterWith({ [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 })] }).objects;
-    const answers = [objects, objects];
-    const changed = ["Deployment shop/web"];
-    const late = awaitReadyApps(() => answers.shift() ?? ready, changed, Infinity, signal);
-    const never = awaitReadyApps(() => objects, changed, Date.now() + 10_000, signal);
-    await jest.runAllTimersAsync();
-    expect(await late).toEqual([]);
-    expect(await never).toMatchObject([{ workload: "Deployment shop/web" }]);
   });
 });

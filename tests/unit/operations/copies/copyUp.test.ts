@@ -1,15 +1,9 @@
 /** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
 import { copyUpCommand } from "../../../../operations/copies/command";
-import { tryPulumi } from "../../../../operations/pulumi/runner";
+import { printAppAccess } from "../../../../operations/ending/ending";
 import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
 
-jest.mock("../../../../operations/pulumi/runner", () => ({
-  ...jest.requireActual<object>("../../../../operations/pulumi/runner"),
-  tryPulumi: jest.fn(() => Promise.resolve('{ "web": { "a/b": "curl http://192.0.2.9/" } }')),
-}));
-jest.mock("../../../../operations/deploy/appAddresses", () => ({
-  inspectApps: () => Promise.resolve({ unreachable: new Map(), waiting: [] }),
-}));
+jest.mock("../../../../operations/ending/ending");
 jest.mock("../../../../operations/stack/site", () => ({
   siteFile: () => ({ file: "dev.yaml" }),
   readWholeSite: () => ({
@@ -51,10 +45,10 @@ async function printed(json: boolean): Promise<string> {
 }
 
 test("the text ends with the command that reaches the app of this copy", async () => {
-  expect(await printed(false)).toMatch(/^dev-2 is up .*\nTo reach a\/b:\n +curl \S+192.0.2.9\/$/);
-  expect(tryPulumi).toHaveBeenCalledWith(
-    expect.objectContaining({ stack: "org/dev-2" }),
+  expect(await printed(false)).toMatch(/^dev-2 is up /);
+  expect(printAppAccess).toHaveBeenCalledWith(
     expect.anything(),
+    expect.objectContaining({ stack: "org/dev-2" }),
   );
 });
 

@@ -8,7 +8,7 @@ import type { Result } from "../../cli/standIns";
 useStandIns();
 
 describe("apply", () => {
-  beforeEach(() => writeFileSync(place("outputs"), "{}"));
+  beforeEach(() => writeFileSync(place("outputs"), '{"deployment":{}}'));
 
   const review = (): Promise<Result> => run("preview", "--comment", "--pull-request", "7");
 
@@ -45,7 +45,7 @@ describe("apply", () => {
 
   test("stops if another run has changed the stack since the preview began", async () => {
     await review();
-    writeFileSync(place("meanwhile"), '{"deployment":{}}');
+    writeFileSync(place("meanwhile"), '{"deployment":{"resources":[]}}');
     const { failure } = await run("apply");
     expect(failure).toMatchObject({ exitCode: 4, remedy: "Run `pulumi-microvm apply` again." });
     expect(ups()).toEqual([]);

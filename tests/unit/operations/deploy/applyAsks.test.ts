@@ -10,7 +10,7 @@ jest.mock("node:readline/promises", () => ({
 useStandIns();
 const { isTTY } = process.stdin;
 beforeEach(() => {
-  writeFileSync(place("outputs"), "{}");
+  writeFileSync(place("outputs"), '{"deployment":{}}');
   delete process.env["GITHUB_API_URL"];
   process.stdin.isTTY = true;
 });
@@ -31,7 +31,7 @@ test.each([
 
 test.each(["apply", "up"])("%s refuses a stack that changes meanwhile", async (command) => {
   mockQuestion.mockImplementation(() => {
-    writeFileSync(place("outputs"), '{"deployment":{}}');
+    writeFileSync(place("outputs"), '{"deployment":{"resources":[]}}');
     return Promise.resolve("y");
   });
   expect((await run(command)).failure).toMatchObject({ exitCode: 4 });

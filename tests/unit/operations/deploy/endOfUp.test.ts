@@ -1,9 +1,8 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
-import { ProviderError } from "../../../../base/errors";
-import { appsToComeBack, objectsChangedByFlux } from "../../../../operations/deploy/result";
-import { awaitServiceAddresses, inspectApps } from "../../../../operations/deploy/appAddresses";
-import { repeatAfterErrors } from "../../../../operations/deploy/appAddresses";
+import { listPlannedEffects, objectsChangedByFlux } from "../../../../operations/deploy/result";
+import { awaitServiceAddresses } from "../../../../operations/ending/addresses";
+import { asFault } from "../../../../operations/status/findings/finding";
 import * as repository from "../../../../operations/deploy/repository";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
@@ -14,57 +13,12 @@ import { END, logOf, step, urnOf } from "../plan/eventLog";
 import { place, pulumiPreviews, run, useStandIns } from "../../cli/standIns";
 import { appsWith } from "../status/statusOf";
 
-jest.mock("../../../../operations/deploy/appAddresses", () => ({
-  ...jest.requireActual<object>("../../../../operations/deploy/appAddresses"),
-  inspectApps: jest.fn(),
-}));
 jest.mock("../../../../operations/deploy/repository");
 
 useStandIns();
 afterEach(() => jest.useRealTimers());
 
 const WEB = { "a/b": "curl --retry 60 http://192.0.2.9/" };
-
-describe("the last lines", () => {
-  beforeEach(() => writeFileSync(place("outputs"), JSON.stringify({ web: WEB })));
-  const find = jest.mocked(inspectApps);
-  const fine = { unreachable: new Map(), waiting: [] };
-  const web = { workload: "Deployment a/web", namespace: "a", state: "0 of 1", cause: "no node" };
-
-  test("have the command of an app that has its address", async () => {
-    find.mockResolvedValue(fine);
-    const { out } = await run("up", "--yes");
-    expect(out).toMatch(/is deployed.*\nTo reach a\/b:\n +curl .* http:\/\/192.0.2.9\/$/);
-  });
-
-  test("have no command for an app that is scaled to 0", async () => {
-    find.mockResolvedValue({ ...fine, idle: ["a/b"] });
-    expect((await run("up", "--yes")).out).toMatch(/is deployed.*\na\/b .* scaled to 0\.$/);
-  });
-
-  test("do not say deployed while Gitea lacks the repository", async () => {
-    find.mockResolvedValue(fine);
-    jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
-    jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce("Gitea lacks it");
-    const { out, code } = await run("up", "--yes");
-    expect(out).toMatch(/Gitea lacks it\n.* 1 fault: Gitea\. .* status$/);
-    expect([code, out.includes("deployed")]).toEqual([0, false]);
-  });
-
-  test.each([
-    [
-      "The Service a/b has none",
-      () => Promise.resolve({ ...fine, unreachable: new Map([["a/b", "has none"]]) }),
-    ],
-    ["Deployment a/web: 0 of 1\n  no node", () => Promise.resolve({ ...fine, waiting: [web] })],
-    ["was not read: no route", () => Promise.reject(new Error("no route"))],
-  ])("say instead: %s", async (why, answer) => {
-    find.mockImplementation(answer);
-    const { out, code } = await run("up", "--yes");
-    expect(out).toMatch(new RegExp(`${why}\\n.* (not ready|1 fault: the apps)\\. .* status$`));
-    expect([code, /deployed|curl/.test(out)]).toEqual([0, false]);
-  });
-});
 
 test("the changed apps follow from the plan of the push, or are unknown if it has gaps", () => {
   const changes = [{ action: "delete" as const, object: "Secret b/key", details: [] }];
@@ -80,12 +34,31 @@ test("the changed apps follow from the plan of the push, or are unknown if it ha
   expect(changedWith({ unread: ["all Kustomizations"] })).toBe("unknown");
 });
 
-test.each([
-  ["restart", ["App shop/web"]],
-  ["stop", []],
-])("after a %s of its worker, up waits for %j", (effect, expected) => {
-  const stoppedApps = [{ name: "shop/web", occasions: ["(a local volume)"] }];
-  expect(appsToComeBack({ machines: [{ effect }], stoppedApps })).toEqual(expected);
+describe("the effects of a plan", () => {
+  const effectsOf = (model: object, leftOut: string[] = []) =>
+    listPlannedEffects({ model: { machines: [], changes: [], ...model }, leftOut });
+  const flux = { isPushed: true, losses: [], unread: [], kustomizations: [] };
+  const changing = (op: string, urn: string) => ({ changes: [{ op, urn }] });
+
+  test.each([
+    [{ machines: [{ effect: "restart" }] }, [], false],
+    [{ machines: [{ effect: "stop" }] }, [], true],
+    [{ cluster: { steps: [{ action: "leave" }] } }, [], true],
+    [{}, ["hv2"], true],
+  ])("%j without %j leave a node down: %s", (model, leftOut, expected) => {
+    expect(effectsOf(model, leftOut).leavesNodeDown).toBe(expected);
+  });
+
+  test.each([
+    [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data" }] } }, true],
+    [{ flux: { ...flux, released: [{ object: "PersistentVolumeClaim [secret]/data" }] } }, true],
+    [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data-2" }] } }, false],
+    [changing("delete", urnOf("Seed", "rook")), true],
+    [changing("update", urnOf("Seed", "gitea")), false],
+    [changing("update", urnOf("K0sNode", "kw2")), false],
+  ])("%j let shop/data lose its volume: %s", (model, expected) => {
+    expect(effectsOf(model).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
+  });
 });
 
 describe("the address of a Service", () => {
@@ -162,8 +135,17 @@ describe("the faults of the stack", () => {
     pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
     sendInEachRun(notice);
     const { out, code } = await run("up");
-    expect(out.split("\n").at(-1)).toContain(`but it has 1 fault: ${object}.`);
+    expect(out.split("\n").at(-1)).toContain(`The site has 1 fault: ${object}.`);
     expect([code, out.includes("deployed"), context.mock.calls]).toEqual([0, false, []]);
+  });
+
+  test("include a Gitea that lacks the repository", async () => {
+    jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
+    const lack = asFault("health", "Gitea", "Gitea lacks it");
+    jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce(lack);
+    const { out, code } = await run("up", "--yes");
+    expect(out).toMatch(/Gitea lacks it\n.* 1 fault: Gitea\. .* status$/);
+    expect([code, out.includes("deployed")]).toEqual([0, false]);
   });
 
   test("include a survey that has failed", async () => {
@@ -201,21 +183,4 @@ test.each([
   const actual = jest.requireActual<typeof repository>("../../../../operations/deploy/repository");
   const events = Object.entries(steps).map(([type, op]) => step(type, "a", { op }));
   expect(actual.doubtAboutRepository(logOf(...events))).toBe(doubt);
-});
-
-test.each([
-  [1, 0, "read"],
-  [9, 60_000, "read"],
-  [99, 60_000, "failed"],
-])("after %i errors of the API in a wait of %i ms, the apps are %s", async (errors, ms, result) => {
-  jest.useFakeTimers();
-  let left = errors;
-  const read = () =>
-    left-- > 0
-      ? Promise.reject(new ProviderError("unreachable", "no API"))
-      : Promise.resolve("read");
-  const { signal } = new AbortController();
-  const found = repeatAfterErrors(read, Date.now() + ms, signal).catch(() => "failed");
-  await jest.runAllTimersAsync();
-  expect(await found).toBe(result);
 });

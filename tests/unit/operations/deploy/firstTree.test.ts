@@ -93,7 +93,7 @@ test.each(["values", "releases[0].values"])("a new Ceph without a worker: %s", a
   const seed = key === "values" ? release : { releases: [release] };
   const line = `    rookCeph: ${JSON.stringify(seed)}`;
   writeFileSync(site, `${text}${line}\n`);
-  writeFileSync(place("outputs"), "{}");
+  writeFileSync(place("outputs"), '{"deployment":{}}');
   const fault =
     `.yaml:${text.split("\n").length}:${line.indexOf('{"name":"nas"') + 1} ` +
     `gitops.seeds.rookCeph.${key}.cephClusterSpec.storage.nodes[0]: nas has no role`;

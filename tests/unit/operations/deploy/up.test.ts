@@ -7,7 +7,7 @@ import { END, componentStep, logOf, plain, said, step, urnOf } from "../plan/eve
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "../../cli/standIns";
 
 useStandIns();
-beforeEach(() => writeFileSync(place("outputs"), "{}"));
+beforeEach(() => writeFileSync(place("outputs"), '{"deployment":{}}'));
 
 const VM = urnOf("MicroVm", "kw1");
 

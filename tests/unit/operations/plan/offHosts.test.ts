@@ -20,7 +20,7 @@ const FAILURE = {
 
 /** Each run of the engine records the hosts that it leaves out. Unless hv2 is one, it fails. */
 beforeEach(() => {
-  writeFileSync(place("outputs"), "{}");
+  writeFileSync(place("outputs"), '{"deployment":{}}');
   writeFileSync(place("left-out"), "");
   writeFileSync(place("off"), logOf(said("error", WHAT, urnOf("Hypervisor", "hv2"))));
   const script = `case $1 in up | preview)

@@ -18,7 +18,8 @@ test("each backup that fails or must wait is named, and holds up no other", asyn
   jest.mocked(backUpClusterAndReport).mockRejectedValue(new Error("no space left"));
   jest.mocked(backUpClaimsAndReport).mockResolvedValueOnce(false).mockResolvedValueOnce(true);
 
-  expect(await makeFinalBackups(context, { note }, ["shop/db"])).toEqual([
+  const missing = await makeFinalBackups(context, { note }, ["shop/db"]);
+  expect(missing.map(({ what, remedy }) => `${what} ${remedy}`)).toEqual([
     expect.stringContaining("the recovered cluster has failed"),
     expect.stringMatching(/has failed.*claims backup blog/),
     expect.stringMatching(/no new backup.*claims backup shop/),

@@ -28,7 +28,7 @@ const read = (name: string): string => readFileSync(place(name), "utf8");
 beforeEach(() => {
   for (const name of ["lock", "may-end"]) rmSync(place(name), { force: true });
   for (const name of ["signals", "screen"]) writeFileSync(place(name), "");
-  writeFileSync(place("outputs"), "{}");
+  writeFileSync(place("outputs"), '{"deployment":{}}');
   writeFileSync(place("before"), ENGINE);
 });
 

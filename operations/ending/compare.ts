@@ -1,0 +1,94 @@
+/**
+ * Compares the cluster after a command with how it was before. Pure.
+ *
+ * It knows no causes. For example, `restart kw2` ends the pod of shop/web. Whether a webhook, a
+ * quota or a missing image keeps its replacement away, the Deployment was ready and now is not.
+ */
+import { isOfChangedApp } from "../../clients/apps/changed";
+import type { ChangedObjects } from "../../clients/apps/changed";
+import type { UnreadyApp } from "../../clients/apps/unready";
+import { ownCommand } from "../../contract/commands";
+import { asFault } from "../status/findings/finding";
+import type { StackFinding } from "../status/findings/finding";
+import type { ClusterSnapshot, VolumeIdentity } from "./snapshot";
+
+export type ClaimChange = "deleted" | "replaced";
+
+/** What the plan of a command has announced. Anything else must be as before. */
+export interface PlannedEffects {
+  /** The apps that the command changes or brings back. They are awaited. */
+  changed?: ChangedObjects | undefined;
+  /** It changes objects of the cluster, so an app may be gone. */
+  mayRemoveApps?: boolean;
+  /** A node stays down on purpose, so an app may lack pods. */
+  leavesNodeDown?: boolean;
+  /** Each app must be ready, also one that was not before. */
+  requiresAllApps?: boolean;
+  /** Whether the plan has said this of the PVC NAMESPACE/NAME. */
+  isClaimChangePlanned?: (claim: string, change: ClaimChange) => boolean;
+}
+
+/** The effects of a command that gives volumes to PVCs. Their apps may have been down before. */
+export const planToAttach = (claims: readonly { claim: string }[]): PlannedEffects => ({
+  changed: claims.map(({ claim }) => `PersistentVolumeClaim ${claim}`),
+  isClaimChangePlanned: (one, change) =>
+    change === "replaced" && claims.some(({ claim }) => claim === one),
+});
+
+export interface JudgedApp extends UnreadyApp {
+  /**
+   * - `required`: it was ready, so it must be again.
+   * - `awaited`: it is new or has changed, and may need time.
+   * - `known`: it was not ready before either, or the plan leaves it down.
+   */
+  duty: "required" | "awaited" | "known";
+}
+
+/** The apps that are not ready, or are gone. `before` is undefined if nothing was changed. */
+export function compareApps(
+  before: ClusterSnapshot | undefined,
+  after: ClusterSnapshot,
+  planned: PlannedEffects,
+): JudgedApp[] {
+  const { changed = [], leavesNodeDown = false, requiresAllApps = false } = planned;
+  const judge = ({ title, object }: UnreadyApp): JudgedApp["duty"] => {
+    const isCompared = before !== undefined && !leavesNodeDown;
+    if (requiresAllApps || (isCompared && before.ready.has(title))) return "required";
+    const isNew = isCompared && !before.unready.some((one) => one.title === title);
+    return isNew || isOfChangedApp(changed, object) ? "awaited" : "known";
+  };
+  const gone = [...(before?.ready ?? [])]
+    .filter(([title]) => !after.ready.has(title))
+    .filter(([title]) => !after.unready.some((one) => one.title === title))
+    .filter(([, object]) => planned.mayRemoveApps !== true && !isManagedWorkload(object))
+    .map(([title, object]) => ({ title, object, state: "it has no pods any more", isDown: true }));
+  return [...after.unready, ...gone].map((app) => ({ ...app, duty: judge(app) }));
+}
+
+/** An operator such as Rook makes and removes its workloads as nodes come and go. */
+const isManagedWorkload = ({ kind, metadata }: UnreadyApp["object"]): boolean =>
+  kind !== "" && kind !== "Pod" && metadata["ownerReferences"] !== undefined;
+
+/** A fault for each PVC that lacks the volume which it had, unless the plan has said so. */
+export function compareClaims(
+  before: Pick<ClusterSnapshot, "claims">,
+  after: ClusterSnapshot,
+  { isClaimChangePlanned }: PlannedEffects,
+): StackFinding[] {
+  return [...before.claims].flatMap(([claim, volume]) => {
+    const now = after.claims.get(claim);
+    const isFormer = ({ name, uid }: VolumeIdentity): boolean =>
+      name === volume.name && uid === (volume.uid ?? uid);
+    if (now !== undefined && isFormer(now)) return [];
+    if (isClaimChangePlanned?.(claim, now ? "replaced" : "deleted") === true) return [];
+    const lack = now ? "has another volume than before" : "has no volume any more";
+    const isKept = after.volumes.some(isFormer);
+    const what =
+      `The PVC ${claim} ${lack}, which the plan did not say.\n` +
+      `Its volume ${volume.name} ${isKept ? "still exists" : "is deleted"}.`;
+    const remedy = isKept
+      ? `To give it back: ${ownCommand(`reattach ${volume.name}`)}`
+      : `If it has a backup: ${ownCommand(`claims restore ${claim}`)}`;
+    return asFault("data", `data of ${claim}`, what, remedy);
+  });
+}

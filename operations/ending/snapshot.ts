@@ -1,0 +1,81 @@
+/** Reads the apps and the PVCs of a cluster, so that a command can compare before and after. */
+import {
+  groupByOtherOwner,
+  listAllPods,
+  listAllWorkloads,
+  selectUnreadyApps,
+  workloadTitle,
+} from "../../clients/apps/unready";
+import type { UnreadyApp } from "../../clients/apps/unready";
+import { isConditionTrue } from "../../clients/kube/objectClient";
+import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
+import {
+  isEphemeralClaim,
+  listPersistentVolumes,
+  listVolumeClaims,
+  pvcTitle,
+} from "../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
+import { RESTORING_CLAIM } from "../../contract/claimBackups";
+
+/** The pods of these owners end by themselves, or with their node. */
+const PASSING_OWNER = /^(Job|Pod|Node|ReplicaSet) /;
+
+export interface VolumeIdentity {
+  name: string;
+  /** Absent if only the name is known. */
+  uid?: string;
+}
+
+export interface ClusterSnapshot {
+  /** By title, such as `Deployment shop/web`: the workload, or a pod of another owner. */
+  ready: ReadonlyMap<string, KubeObject>;
+  unready: readonly UnreadyApp[];
+  /** The volume of each bound PVC, by NAMESPACE/NAME. */
+  claims: ReadonlyMap<string, VolumeIdentity>;
+  /** Also the released ones. */
+  volumes: readonly VolumeIdentity[];
+}
+
+export const EMPTY_SNAPSHOT: ClusterSnapshot = {
+  ready: new Map(),
+  unready: [],
+  claims: new Map(),
+  volumes: [],
+};
+
+export const takeSnapshot = (objects: ObjectApi): Promise<ClusterSnapshot> =>
+  Promise.all(startSnapshotReads(objects)).then(buildSnapshot);
+
+export const startSnapshotReads = (objects: ObjectApi) =>
+  [
+    listAllWorkloads(objects),
+    listAllPods(objects),
+    listVolumeClaims(objects),
+    listPersistentVolumes(objects),
+  ] as const;
+
+type Lists = [KubeObject[], KubeObject[], KubePvc[], PersistentVolume[]];
+
+export function buildSnapshot([workloads, pods, claims, volumes]: Lists): ClusterSnapshot {
+  const unready = selectUnreadyApps(workloads, pods);
+  const ready = new Map(workloads.map((one) => [workloadTitle(one), one]));
+  const serving = pods.filter((pod) => isConditionTrue(pod, "Ready"));
+  for (const [title, [pod]] of groupByOtherOwner(serving, workloads)) {
+    if (pod !== undefined && !PASSING_OWNER.test(title)) ready.set(title, pod);
+  }
+  for (const { title } of unready) ready.delete(title);
+
+  const identities = volumes.map(({ metadata: { name, uid } }) => ({ name, uid }));
+  const byName = new Map(identities.map((one) => [one.name, one]));
+  const bound = new Map<string, VolumeIdentity>();
+  for (const { metadata, spec } of claims.filter(isLasting)) {
+    const volume = byName.get(spec.volumeName);
+    if (volume !== undefined) bound.set(pvcTitle(metadata), volume);
+  }
+  return { ready, unready, claims: bound, volumes: identities };
+}
+
+/** The PVC of an ephemeral volume ends with its pod, and an interim one with its restore. */
+const isLasting = (claim: KubePvc): boolean =>
+  !isEphemeralClaim(claim) && !(RESTORING_CLAIM in claim.metadata.annotations);
