@@ -104,20 +104,13 @@ soakTest(
   },
 );
 
-soakTest(
-  "an entry that is renamed without sops is refused, and status blames the file",
-  async () => {
-    await sh(`sed -i 's/ a: ENC/ renamed: ENC/' gitops/apps/token.sops.yaml && ${COMMIT}`);
-    expect(await platform.operator.refusal(site)).toMatch(
-      /Nothing is pushed.*cannot decrypt gitops\/apps\/token.sops.yaml.*sops edit/s,
-    );
-    await sh(`git push ${remote()}`);
-    await reconcile(SOURCE);
-    await expectStatus(/apps fails: BuildFailed: decryption failed .*token.*\n.*sops edit/);
-    await sh(REVERT);
-    await up();
-  },
-);
+soakTest("for an entry that is renamed without sops, status blames the file", async () => {
+  await sh(`sed -i 's/ a: ENC/ renamed: ENC/' gitops/apps/token.sops.yaml && ${COMMIT}`);
+  await up();
+  await expectStatus(/apps fails: BuildFailed: decryption failed .*token.*\n.*sops edit/);
+  await sh(REVERT);
+  await up();
+});
 
 soakTest("a suspended source or root stops the push, and another suspension is named", async () => {
   const before = await sh(`git ls-remote ${remote()}`);

@@ -1,4 +1,4 @@
-/** Encrypted files that were edited without sops. tests/kube/health.test.ts has the real sops. */
+/** Encrypted files that were edited without sops. tests/kube has a file with the real sops. */
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
 import { CommandError, MissingProgram, PROGRAMS } from "../../../../gitops/tree/commands";
