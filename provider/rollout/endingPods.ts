@@ -30,7 +30,7 @@ export interface NodeShutdown {
   nodes: readonly KubeNode[];
   /** The nodes do not come back. */
   isLeaving?: boolean | undefined;
-  /** Only k0s restarts, and containers keep running. So only the pods that go to these nodes end. */
+  /** Only k0s restarts, and containers keep running. Only the pods that go to these nodes end. */
   onlyTo?: readonly TargetNode[] | undefined;
 }
 

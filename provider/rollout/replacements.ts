@@ -5,8 +5,8 @@
  * A dry run cannot show what happens once a webhook's own pods have ended. So two rules look at a
  * webhook that runs only on the nodes that go down:
  * - It works now, and must admit its own pod. Then it can never start again, which is a refusal.
- * - It is down now, and its own pod is admitted. Then the restart may repair it, so the pods that it
- *   refuses are only a warning.
+ * - It is down now, and its own pod is admitted. Then the restart may repair it, so the pods that
+ *   it refuses are only a warning.
  */
 import { takeReading } from "../../base/reading";
 import type { Admission, AdmissionJudge } from "../../clients/kube/admission";

@@ -195,7 +195,7 @@ describe("the replacement of a pod", () => {
     });
   }
 
-  test("a quota that only the old pod fills admits it, and one that was lowered does not", async () => {
+  test("a quota that the old pod fills admits it, and a lowered one does not", async () => {
     const resources = { requests: { cpu: "100m" } };
     await runApp("full", { containers: [{ name: "app", image: "app", resources }] });
     await setQuota("full", { pods: "2", "requests.cpu": "200m" });
