@@ -124,7 +124,9 @@ function appsToAwait(model: PreviewModel): ChangedObjects {
   return starts ? "unknown" : objectsChangedByFlux(model);
 }
 
-function plansToChangeClaim({ flux, changes }: PreviewModel, claim: string): boolean {
+function plansToChangeClaim(model: PreviewModel, claim: string): boolean {
+  const { flux, changes, claimLosses = [] } = model;
+  if (claimLosses.some(({ name }) => name === claim)) return true;
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");

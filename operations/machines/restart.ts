@@ -87,8 +87,11 @@ function describeEnding(plan: RestartPlan, before: Baseline): Ending {
       done: `${list(names)} ${isOne ? "has" : "have"} restarted`,
     },
     before,
-    // The apps of a member that was off were not ready before.
-    planned: { changed: startsMember ? "unknown" : undefined },
+    planned: {
+      // The apps of a member that was off were not ready before.
+      changed: startsMember ? "unknown" : undefined,
+      isClaimChangePlanned: (claim) => plan.claimLosses.some(({ name }) => name === claim),
+    },
   };
 }
 

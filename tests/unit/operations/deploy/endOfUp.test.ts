@@ -51,6 +51,7 @@ describe("the effects of a plan", () => {
 
   test.each([
     [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data" }] } }, true],
+    [{ claimLosses: [{ name: "shop/data" }] }, true],
     [{ flux: { ...flux, released: [{ object: "PersistentVolumeClaim [secret]/data" }] } }, true],
     [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data-2" }] } }, false],
     [changing("delete", urnOf("Seed", "rook")), true],
