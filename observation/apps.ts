@@ -77,9 +77,9 @@ export const unreadApps = (unread: UnreadPart): AppsStatus => ({
 });
 
 /**
- * - `all`: also the workloads, their pods, the objects of Flux, and the copies of Ceph.
  * - `claims`: only their data and their backups.
- * - `suspects`: the same, but it logs in to a worker only for a claim whose pod cannot start.
+ * - `suspects`: also the workloads. It logs in to a worker only for a claim whose pod cannot start.
+ * - `all`: also the objects of Flux, and the copies of Ceph.
  */
 export type AppsDepth = "all" | "claims" | "suspects";
 
@@ -100,21 +100,21 @@ export async function readAppsStatus(
   // The OSDs show what Ceph has lost with a host.
   const hasLostHost = pool.names().some((host) => pool.closed(host) === "forgotten");
   const listing =
-    depth === "all" || hasLostHost
+    depth !== "claims" || hasLostHost
       ? takeReading("the workloads", listAllWorkloads(objects))
       : Promise.resolve(NOT_NEEDED);
 
   const readUnready = async (): Promise<AppsStatus["unready"]> => {
     const workloads = await listing;
     if (!workloads.isRead) return workloads;
-    if (depth !== "all") return NOT_NEEDED;
+    if (depth === "claims") return NOT_NEEDED;
     return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
   const readClaims = async (): Promise<ClaimStatus[]> => {
     const disks = await openWatchedDisks(context, gaps);
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
-    const workloads = knownValue(await listing);
+    const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
     return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));

@@ -126,7 +126,7 @@ function appsToAwait(model: PreviewModel): ChangedObjects {
 
 function plansToChangeClaim(model: PreviewModel, claim: string): boolean {
   const { flux, changes, claimLosses = [] } = model;
-  if (claimLosses.some(({ name }) => name === claim)) return true;
+  if (claimLosses.some(({ name }) => matchesMaskedText(name, claim))) return true;
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");

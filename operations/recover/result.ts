@@ -20,7 +20,7 @@ export function describeRecoveryEnding(
   return {
     words: {
       good: `${name} is recovered.`,
-      done: `${name} runs, but is not known to be whole`,
+      done: `The recovery of ${name} has ended`,
       next: `Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`,
     },
     before: {

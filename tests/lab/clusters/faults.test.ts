@@ -128,7 +128,7 @@ soakTest(
     }
     const text = await ok(restart.ended);
     expect(text).toContain("is drained, and restarts");
-    expect(text).toMatch(/c1 runs again[^]*w1 runs again/);
+    expect(text).toMatch(/c1: has started[^]*w1: has started[^]*c1 and w1 run again/);
     expect((await boots()).filter((boot) => before.includes(boot))).toEqual([]);
     expect(await kubectl("c1", "get nodes -o jsonpath='{.items[*].spec.unschedulable}'")).toBe("");
     const report: unknown = JSON.parse((await program("preview", "--json")).stdout);

@@ -75,7 +75,10 @@ soakDescribe("a cut link", () => {
 
   test("the recovery names the directory of the young app, which reattach gives back", async () => {
     const { code, stdout } = await program(...RECOVER);
-    expect({ code, stdout }).toMatchObject({ code: 5, stdout: expect.stringMatching(/not whole/) });
+    expect({ code, stdout }).toMatchObject({
+      code: 5,
+      stdout: expect.stringMatching(/has ended. The site has/),
+    });
     expect(stdout).not.toContain("shop/restore-");
     const [remedy = "", volume = ""] = /reattach (\S+) --claim shop\/notes/.exec(stdout) ?? [];
     expect((await program("status")).stdout).toMatch(RegExp(`kw1: \\S+${volume}, .*last write`));

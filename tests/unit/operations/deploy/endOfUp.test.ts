@@ -54,6 +54,7 @@ describe("the effects of a plan", () => {
     [{ claimLosses: [{ name: "shop/data" }] }, true],
     [{ flux: { ...flux, released: [{ object: "PersistentVolumeClaim [secret]/data" }] } }, true],
     [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data-2" }] } }, false],
+    [{ claimLosses: [{ name: "shop/data" }] }, true],
     [changing("delete", urnOf("Seed", "rook")), true],
     [changing("update", urnOf("Seed", "gitea")), false],
     [changing("update", urnOf("K0sNode", "kw2")), false],
@@ -138,6 +139,13 @@ describe("the faults of the stack", () => {
     const { out, code } = await run("up");
     expect(out.split("\n").at(-1)).toContain(`The site has 1 fault: ${object}.`);
     expect([code, out.includes("deployed"), context.mock.calls]).toEqual([0, false, []]);
+  });
+
+  test("include an app that is down, although nothing changes", async () => {
+    const unready = [{ workload: "Deployment a/web", state: "0 of 1", cause: "", isDown: true }];
+    pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
+    sendInEachRun({ kind: "survey", urn, survey: { apps: appsWith({ unready }) } });
+    expect((await run("up")).out).toMatch(/has 1 warning: Deployment a\/web\. .* status$/);
   });
 
   test("include a Gitea that lacks the repository", async () => {
