@@ -154,13 +154,35 @@ const providerNotice = z.discriminatedUnion("kind", [
 
 /** A notice as the provider and the program write it. */
 export type ProviderNotice = z.input<typeof providerNotice>;
-export type Notice<Kind> = Extract<z.output<typeof providerNotice>, { kind: Kind }>;
 
-/** Returns the notices of each kind in the text of the file. Ignores those of a newer provider. */
+/** Stands for a line that is no valid notice. The line itself may have secrets. */
+interface UnreadableNotice {
+  kind: "unreadable";
+  /** Which one, in words: `a notice of the kind "plan"`. */
+  what: string;
+}
+type ReadNotice = z.output<typeof providerNotice> | UnreadableNotice;
+export type Notice<Kind> = Extract<ReadNotice, { kind: Kind }>;
+
+const KINDS: readonly string[] = providerNotice.options.map(({ shape }) => shape.kind.value);
+
+function parseNoticeLine(line: string): ReadNotice[] {
+  const known = fromJson(providerNotice, line);
+  if (known !== undefined) return [known];
+  const kind = fromJson(z.object({ kind: z.string() }), line)?.kind;
+  if (kind === undefined) return [{ kind: "unreadable", what: "a notice" }];
+  const isOfNewerProvider = !KINDS.includes(kind);
+  return isOfNewerProvider ? [] : [{ kind: "unreadable", what: `a notice of the kind "${kind}"` }];
+}
+
+/**
+ * Returns the notices of each kind in the text of the file, and ignores the new kinds of a newer
+ * provider. Before you conclude anything from the absence of a notice, ask for `unreadable`.
+ */
 export function readNotices(
   text: string,
-): <Kind extends ProviderNotice["kind"]>(kind: Kind) => Notice<Kind>[] {
-  const all = text.split("\n").flatMap((line) => fromJson(providerNotice, line) ?? []);
+): <Kind extends ReadNotice["kind"]>(kind: Kind) => Notice<Kind>[] {
+  const all = text.split("\n").filter(Boolean).flatMap(parseNoticeLine);
   return (kind) => all.filter((one): one is Notice<typeof kind> => one.kind === kind);
 }
 

@@ -11,7 +11,7 @@ import { eventsBeforeCancellation, parseEngineEventLog } from "../pulumi/events"
 import type { PulumiLog, EngineStep } from "../pulumi/events";
 import { parseSavedPlan, withPlannedSecrets } from "../pulumi/planFile";
 import { ownResourceType } from "../pulumi/resources";
-import { SecretHidingReader, fieldAt } from "../pulumi/values";
+import { SecretHidingReader, fieldAt, redactTexts } from "../pulumi/values";
 import type { StackFinding } from "../status/findings/finding";
 import { confirmationOfPlan } from "./confirmation";
 import { findDrift } from "./drift";
@@ -98,7 +98,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
   };
   return {
-    model: redacted(withoutEffectsOfDeadHosts(model), reader),
+    model: redactTexts(withoutEffectsOfDeadHosts(model), reader),
     hash: isWhole ? planHash(log.steps, notices.flux, notices.claimLosses) : undefined,
     confirmation: {
       ...confirmationOfPlan(log.steps, recording.notices),
@@ -121,7 +121,7 @@ export function problemsOfUp(recording: PulumiRunOutput): PlanProblem[] {
   parseSavedPlan(recording.plan, reader);
   const events = eventsBeforeCancellation(recording.events);
   const log = { ...parseEngineEventLog(events, reader), hasGaps: false };
-  return redacted(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
+  return redactTexts(problemsOf(log, parseProviderNotices(recording.notices, reader), ""), reader);
 }
 
 /** Hides the secrets of a preview in findings, which end up in issues and in the logs of CI. */
@@ -136,7 +136,7 @@ export function hideSecretsInFindings(
   return findings.map(({ severity, topic, ...texts }) => ({
     severity,
     topic,
-    ...redacted(texts, reader),
+    ...redactTexts(texts, reader),
   }));
 }
 
@@ -169,18 +169,6 @@ function stackOf({ steps, refreshes }: PulumiLog): string {
   if (urn === undefined) return "";
   const { project, stack } = parseUrn(urn);
   return `${project}/${stack}`;
-}
-
-/** Every text without the secrets: one may be part of a value that is not marked. */
-function redacted<T>(value: T, reader: SecretHidingReader): T;
-function redacted(value: unknown, reader: SecretHidingReader): unknown {
-  if (typeof value === "string") return reader.redact(value);
-  if (Array.isArray(value)) return value.map((item) => redacted<unknown>(item, reader));
-  if (typeof value !== "object" || value === null) return value;
-  const entries = Object.entries(value).map(
-    ([name, item]) => [name, redacted<unknown>(item, reader)] as const,
-  );
-  return Object.fromEntries(entries);
 }
 
 /** The add-ons that a plan brings into the cluster. */

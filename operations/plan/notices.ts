@@ -1,11 +1,13 @@
 /** Sums up the provider's notices of a run: contract/notices.ts. Pure. */
 import { distinctClaimLosses } from "../../contract/deletedClaims";
 import type { ClaimLoss } from "../../contract/deletedClaims";
+import { asUnread } from "../../base/reading";
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
 import type { DataSurvey } from "../../observation/data";
 import { compareUrn } from "../pulumi/urn";
+import { redactTexts } from "../pulumi/values";
 import type { SecretHidingReader } from "../pulumi/values";
 
 /** The plan of each resource, and each failure once. */
@@ -24,13 +26,17 @@ export interface RunNotices {
   /** The VMs of this stack on hypervisors that are new to the state. */
   takenOverVms: string[];
   refusals: string[];
+  /** The notices that could not be read, in words. */
+  unreadable: string[];
 }
 
 const lastByUrn = <T extends { urn: string }>(all: readonly T[]): T[] =>
   [...new Map(all.map((one) => [one.urn, one])).values()].sort(compareUrn);
 
 export function parseProviderNotices(text: string, reader: SecretHidingReader): RunNotices {
-  const notices = readNotices(text.replace(/[^\n]+/g, (line) => reader.redact(line)));
+  // Redacts after parsing, because a secret can equal a key or a kind.
+  const read = readNotices(text);
+  const notices: typeof read = (kind) => redactTexts(read(kind), reader);
   const failures = new Map(
     notices("failure").map((one) => [JSON.stringify([one.urn, one.cause, one.what]), one]),
   );
@@ -46,6 +52,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     findings: new Map(notices("found").map(({ urn, found }) => [urn, found])),
     takenOverVms: [...new Set(notices("takeover").flatMap(({ vms }) => vms))].sort(),
     refusals: notices("refusal").map(({ what }) => what),
+    unreadable: [...new Set(notices("unreadable").map(({ what }) => what))],
   };
 }
 
@@ -60,5 +67,9 @@ export function parseObservationNotices(text: string): {
 } {
   const notices = readNotices(text);
   // The provider of this package has written the surveys.
-  return { faults: notices("fault"), surveys: notices("survey").map(({ survey }) => survey) };
+  const surveys: DataSurvey[] = notices("survey").map(({ survey }) => survey);
+  const gaps = notices("unreadable").map(({ what }) =>
+    asUnread({ part: "the provider's findings", reason: `${what} cannot be read` }),
+  );
+  return { faults: notices("fault"), surveys: gaps.length > 0 ? [...surveys, { gaps }] : surveys };
 }

@@ -23,6 +23,15 @@ const INCOMPLETE_LOG: PlanProblem = {
   others: 0,
 };
 
+const unreadableNoticeProblem = (notice: string): PlanProblem => ({
+  resource: "",
+  text: `The provider has sent ${notice} that cannot be read, so the plan may lack effects`,
+  remedy:
+    "Free some space in the directory for temporary files, and repeat the command. If that does " +
+    "not help, check that this command and the program use the same version of pulumi-microvm.",
+  others: 0,
+});
+
 /**
  * The errors, each cause once, in the order of their resources' names. If a host cannot be read,
  * that is one problem of its Hypervisor. `tail`: the engine's output before its first event, for
@@ -42,6 +51,7 @@ export function problemsOf(log: PulumiLog, notices: RunNotices, tail: string): P
     return [{ resource: "", text: tail, remedy: "", others: 0 }];
   }
   if (problems.size === 0 && log.hasGaps) return [INCOMPLETE_LOG];
+  if (problems.size === 0) return notices.unreadable.map(unreadableNoticeProblem);
   return [...problems.values()].map(({ problem, urns }) => ({ ...problem, others: urns.size - 1 }));
 }
 

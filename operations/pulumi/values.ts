@@ -77,6 +77,18 @@ export class SecretHidingReader {
   }
 }
 
+/** Every text without the secrets: one may be part of a value that is not marked. */
+export function redactTexts<T>(value: T, reader: SecretHidingReader): T;
+export function redactTexts(value: unknown, reader: SecretHidingReader): unknown {
+  if (typeof value === "string") return reader.redact(value);
+  if (Array.isArray(value)) return value.map((item) => redactTexts<unknown>(item, reader));
+  if (typeof value !== "object" || value === null) return value;
+  const entries = Object.entries(value).map(
+    ([name, item]) => [name, redactTexts<unknown>(item, reader)] as const,
+  );
+  return Object.fromEntries(entries);
+}
+
 const MIN_SECRET_LENGTH = 6;
 
 /** Such a line has no value. `cluster:` is in each kubeconfig, and in messages about a site. */

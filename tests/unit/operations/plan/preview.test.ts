@@ -1,6 +1,9 @@
 /** What a preview's events mean. */
 import { buildPreview } from "../../../../operations/plan/build";
 import type { PreviewResult } from "../../../../operations/plan/build";
+import { parseObservationNotices, parseProviderNotices } from "../../../../operations/plan/notices";
+import { SecretHidingReader } from "../../../../operations/pulumi/values";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../../../base/wire";
 import { END, build, logOf, refresh, said, step, urnOf } from "./eventLog";
 import type { ProviderNotice, PlanEffect } from "../../../../contract/notices";
 
@@ -10,9 +13,9 @@ const noticesOf = (...notices: ProviderNotice[]): string =>
 const vm = (name: string, host = "hv1"): Record<string, unknown> => ({ name, host });
 
 describe("what is read", () => {
-  test("events and notices of another version, and a cut off line, are ignored", () => {
+  test("events and notices of another version, and a cut off event, are ignored", () => {
     const events = logOf({ futureEvent: { a: 1 } }, step("MicroVm", "kw1", { op: "same" }), END);
-    const notices = `{"kind":"future","urn":"x"}\n{"kind":"plan"`;
+    const notices = `{"kind":"future","urn":"x"}\n`;
     const { model } = buildPreview(
       {
         events: `${events}not json\n{"resourcePreEvent":{"meta`,
@@ -24,6 +27,25 @@ describe("what is read", () => {
       undefined,
     );
     expect(model).toMatchObject({ stack: "site/prod", isWhole: true, counts: { same: 1 } });
+  });
+
+  test.each([
+    ['{"kind":"plan"', "a notice that"],
+    ['{"kind":"refusal","urn":"x"}', 'a notice of the kind "refusal"'],
+    ['{"kind":"fault","urn":"x","text":7}', 'a notice of the kind "fault"'],
+  ])("with the notice %s, neither the plan nor the findings are whole", (notices, says) => {
+    const { model, hash } = build([step("MicroVm", "kw1", { op: "same" }), END], { notices });
+    expect(model.isWhole).toBe(false);
+    expect(model.problems[0]?.text).toContain(says);
+    expect(hash).toBeUndefined();
+    expect(parseObservationNotices(notices).surveys).toMatchObject([{ gaps: [{ isRead: false }] }]);
+  });
+
+  test("a secret that equals a kind is hidden, and costs no notice", () => {
+    const reader = new SecretHidingReader(undefined);
+    reader.value({ [WIRE_SIG_KEY]: SECRET_SIGNATURE, plaintext: '"refusal"' });
+    const notices = noticesOf({ kind: "refusal", urn: "", what: "a refusal" });
+    expect(parseProviderNotices(notices, reader).refusals).toEqual(["a [secret]"]);
   });
 
   test("without an end the plan is not whole, and has no hash", () => {
