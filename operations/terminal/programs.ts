@@ -52,14 +52,22 @@ export function checkOnPath(program: string, attribute: string, use: string): Do
   return [localFinding(`${program} is not on PATH: ${use}`, installRemedy(attribute))];
 }
 
+const VERSION_MS = 30_000;
+
 /** Since 0.17.1, restic's exit code tells a missing repository from a wrong key or password. */
 export async function checkRestic(use: string): Promise<DoctorFinding[]> {
   const missing = checkOnPath("restic", "restic", use);
   if (missing.length > 0) return missing;
-  const { stdout } = await runProgram("restic", ["version"]);
-  const [, old] = /^restic (0\.(\d|1[0-6])\.\d+|0\.17\.0)\b/.exec(stdout) ?? [];
-  if (old === undefined) return [];
-  return [localFinding(`restic ${old} is older than 0.17.1: ${use}`, installRemedy("restic"))];
+  const { code, stdout } = await runProgram("restic", ["version"], { timeoutMs: VERSION_MS });
+  const [, version] = /^restic (\d+\.\d+\.\d+)/.exec(stdout) ?? [];
+  const unfit = (what: string): DoctorFinding[] => [
+    localFinding(`${what}: ${use}`, installRemedy("restic")),
+  ];
+  if (code !== 0 || version === undefined) {
+    return unfit('"restic version" prints no version, and 0.17.1 or newer is required');
+  }
+  const isOld = version.localeCompare("0.17.1", "en", { numeric: true }) < 0;
+  return isOld ? unfit(`restic ${version} is older than 0.17.1`) : [];
 }
 
 /** Reports missing programs that `up` does not run, but the operator of this site does. */

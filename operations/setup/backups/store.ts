@@ -9,6 +9,11 @@ export const BACKUP_SECRET_NAME = "claim-backups";
 export const BACKUP_ADDRESS_REMEDY =
   "Pass s3:https://HOST/BUCKET for a bucket, or rest:https://HOST for a restic server.";
 
+/** restic takes the first directory for the bucket, whatever the host name has. */
+export const BUCKET_IN_PATH =
+  "The host name must not contain the bucket. For https://BUCKET.s3.example.org, pass " +
+  "s3:https://s3.example.org/BUCKET.";
+
 export interface BackupStore {
   kind: "s3" | "rest";
   /** `https://s3.example.org:9000` */
@@ -32,8 +37,12 @@ export function parseBackupStore(address: string): BackupStore {
   }
   const { origin, hostname, pathname } = new URL(rest);
   const path = pathname.split("/").filter(Boolean);
-  if (kind === "s3" && path.length === 0)
-    failUsage("the address has no bucket", BACKUP_ADDRESS_REMEDY);
+  if (kind === "s3" && path.length === 0) {
+    failUsage(
+      "the address has no bucket in its path",
+      `${BACKUP_ADDRESS_REMEDY}\n  ${BUCKET_IN_PATH}`,
+    );
+  }
   if (/^(localhost|127\.[\d.]+|\[::1\])$/.test(hostname)) {
     failUsage(`in a pod, ${hostname} is the pod itself`, "Pass an address that the workers reach.");
   }

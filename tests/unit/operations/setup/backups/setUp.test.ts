@@ -29,9 +29,13 @@ const STEPS = {
 let steps: string[];
 
 /** The exit codes are those of restic: 10 without a repository, and 12 for a wrong password. */
-function resticEnds(open: string, create = "exit 0") {
+function resticEnds(open: string, create = "exit 0", reopen = "exit 0") {
   const script = `echo "$*" >>'${place("restic-calls")}'
-    case $1 in cat) ${open} ;; init) ${create} ;; esac`;
+    case $1 in
+      version) echo restic 0.18.1 ;;
+      cat) if grep -q init '${place("restic-calls")}'; then ${reopen}; else ${open}; fi ;;
+      init) ${create} ;;
+    esac`;
   writeFileSync(place("restic-calls"), "");
   writeFileSync(place("restic"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
 }
@@ -57,8 +61,9 @@ test.each([
   ["a key that may only read", "exit 10", "echo Fatal: Access Denied >&2; exit 1", "Access Denied"],
   ["a wrong address", "echo Fatal: no such host >&2; exit 1", "exit 0", "no such host"],
   ["the backups of another password", "exit 12", "exit 0", "export BACKUP_PASSWORD"],
+  ["a repository that does not open again", "exit 10", "exit 0", "created, but cannot be opened"],
 ])("%s is refused before anything is written", async (_, open, create, says) => {
-  resticEnds(open, create);
+  resticEnds(open, create, "exit 12");
   const { failure } = await setUp(S3);
   expect(failure).toMatchObject({ exitCode: 2 });
   expect(messageWithRemedy(failure)).toContain(says);
@@ -78,7 +83,7 @@ test("after a step that fails, a repeated command goes on without the address", 
   expect(code).toBe(0);
   expect(steps).toEqual(["up", "cluster", "claims", "check"]);
   expect(out).toMatch(/needs no change[^]*BACKUP_PING_URL[^]*Keep these[^]*passphrase/);
-  expect(read("restic-calls")).toBe("version\ncat config --no-lock\ninit\n");
+  expect(read("restic-calls")).toBe("version\ncat config --no-lock\ninit\ncat config --no-lock\n");
 });
 
 test("nothing is backed up before Flux has applied the backups", async () => {
@@ -105,9 +110,20 @@ test("Flux has applied a Kustomization if it has the revision of the root", () =
   ]);
 });
 
-test("an old restic is refused, because it reports each failure alike", async () => {
-  writeFileSync(place("restic"), "#!/bin/sh\necho restic 0.16.4 compiled with go1.22\n");
-  expect(messageWithRemedy((await setUp(S3)).failure)).toContain("0.16.4 is older than 0.17.1");
+test.each([
+  ["echo restic 0.16.4 compiled with go1.22", "0.16.4 is older than 0.17.1"],
+  ["echo restic 0.9.6", "0.9.6 is older"],
+  ["echo restic 0.17.0-dev", "0.17.0 is older"],
+  ["echo restic compiled manually", "prints no version"],
+  ["exit 1", "prints no version"],
+])("a restic that may report each failure alike is refused: %s", async (version, says) => {
+  writeFileSync(place("restic"), `#!/bin/sh\n${version}\n`);
+  expect(messageWithRemedy((await setUp(S3)).failure)).toContain(says);
+});
+
+test("an address with the bucket in its host name gets the right form", async () => {
+  const { failure } = await setUp("s3:https://backups.s3.example.org");
+  expect(messageWithRemedy(failure)).toContain("must not contain the bucket");
 });
 
 /** `scheduled`: namespaces. `claims`: NAMESPACE/NAME. */

@@ -99,6 +99,8 @@ test("a recovery needs age for backups on the hosts, and also restic for a bucke
   writeFileSync(`${tree}/schedule.yaml`, read("templates/claim-backups/schedule.yaml"));
   expect(await packages()).toEqual(["restic", "age"]);
   for (const name of ["restic", "age"]) program(name, "");
+  expect(await packages()).toEqual(["restic"]);
+  program("restic", "echo restic 0.18.1 compiled with go1.25");
   expect(await packages()).toEqual([]);
   for (const name of ["restic", "age"]) rmSync(place(name));
 });
