@@ -11,9 +11,10 @@ const checkFault = z.object({
   /**
    * `store`: it cannot be opened. `cluster`, `claim`: no fresh backup. `replaced`: a claim has lost
    * its volume. `damaged`: data cannot be read back. `ping`: the URL has failed. `broken`: the
-   * check itself has. `unscheduled`: nothing backs up a claim. `unbound`: a claim has backups, but
-   * no volume. `wiped`: a repository is gone, or is another one. `prune`: that of the cluster's
-   * backups has failed. `member`: it is down. `writer`: a second cluster makes backups.
+   * check itself has, and the cause names what it has not checked. `unscheduled`: nothing backs up
+   * a claim. `unbound`: a claim has backups, but no volume. `wiped`: a repository is gone, or is
+   * another one. `prune`: that of the cluster's backups has failed. `member`: it is down. `writer`:
+   * a second cluster makes backups. `skipped`: K8up cannot parse the annotation of a claim.
    */
   kind: z
     .enum([
@@ -30,6 +31,7 @@ const checkFault = z.object({
       "prune",
       "member",
       "writer",
+      "skipped",
     ])
     .catch("broken"),
   /** NAMESPACE/NAME. */
@@ -44,7 +46,10 @@ export type BackupCheckFault = z.infer<typeof checkFault>;
 /** As provider/scripts/pods/backup-check.sh writes it. */
 const checkResult = z.object({
   time: z.iso.datetime(),
+  /** The URL has answered with success, and with nothing that is known as a refusal. */
   isUrlCalled: z.boolean(),
+  /** The answer was one by which a known monitor confirms a call. Absent in older results. */
+  isCallConfirmed: z.boolean().optional(),
   faults: z.array(checkFault),
 });
 export type BackupCheckResult = z.infer<typeof checkResult>;

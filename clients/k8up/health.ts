@@ -23,16 +23,15 @@ import {
   volumeDataSince,
 } from "./history";
 import {
-  EXCLUDED_AS_DELETED,
   K8UP_API,
   K8UP_BACKUP,
-  isExcludedFromBackups,
   listBackupSchedules,
   listK8upSnapshots,
+  parseBackupAnnotation,
   parseK8upRun,
 } from "./objects";
 import type { BackupSchedule, K8upRun, K8upSnapshot } from "./objects";
-import { findBackupObstacle } from "./obstacles";
+import { findBackupObstacle, findSkipCause } from "./obstacles";
 import { isSnapshotIncomplete, readClaimRecords } from "./receipts";
 import type { ListedSnapshot } from "./receipts";
 import { snapshotKeptUntil } from "./retention";
@@ -58,6 +57,8 @@ export interface ClaimBackup {
   lastFailure?: "incomplete" | "failed";
   /** Why K8up cannot mount it. */
   obstacle?: string;
+  /** Why K8up skips it, although it is not excluded. */
+  skipped?: string;
   /** Present if it had backups, and is now being deleted. */
   isDeleted?: true;
 }
@@ -178,9 +179,8 @@ export async function listUnscheduledClaims(objects: ObjectApi): Promise<string[
 }
 
 function isUnboundWithBackups(claim: KubePvc, listed: readonly ListedSnapshot[]): boolean {
-  const { name, annotations, deletionTimestamp } = claim.metadata;
-  if (claim.spec.volumeName || deletionTimestamp) return false;
-  if (isExcludedFromBackups(annotations[K8UP_BACKUP]) || isEphemeralClaim(claim)) return false;
+  const { name, deletionTimestamp } = claim.metadata;
+  if (claim.spec.volumeName || deletionTimestamp || needsNoBackup(claim)) return false;
   return readClaimRecords(listed, name).snapshots.length > 0;
 }
 
@@ -199,7 +199,8 @@ function assessClaim(
   const history = divideClaimHistory(snapshots, volume);
   const lastGood = history.own.findLast((one) => isPast(one) && !isSnapshotIncomplete(one));
   const newest = lastGood?.time;
-  const isMounted = schedules.length > 0 && !isExcludedFromBackups(annotations[K8UP_BACKUP]);
+  const wish = parseBackupAnnotation(annotations[K8UP_BACKUP]);
+  const isMounted = schedules.length > 0 && wish === "included";
   const obstacle =
     isMounted &&
     findBackupObstacle(
@@ -207,7 +208,7 @@ function assessClaim(
       claim.spec.volumeMode,
       schedules.flatMap((one) => one.volumeNames),
     );
-  const wasMounted = isMounted || annotations[K8UP_BACKUP] === EXCLUDED_AS_DELETED;
+  const wantsBackups = isMounted || wish === "invalid";
   const foreign = history.foreign.findLast(
     (one) => isPast(one) && isSnapshotAfter(one, volumeChosenAt(volume)),
   )?.time;
@@ -218,12 +219,14 @@ function assessClaim(
     ...(accepted && { accepted }),
     ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
     ...(obstacle && { obstacle }),
-    ...(wasMounted && deletionTimestamp && { isDeleted: true }),
+    ...(wantsBackups && deletionTimestamp && { isDeleted: true }),
   };
   if (needsNoBackup(claim)) return { state: "excluded", ...common };
 
   const since = Math.max(volumeDataSince(volume), newest ? Date.parse(newest) : 0);
   const backup: ClaimBackup = { state: judgeSchedules(schedules, since, now), ...common };
+  const skipped = findSkipCause(annotations[K8UP_BACKUP]);
+  if (schedules.length > 0 && skipped !== undefined) backup.skipped = skipped;
   const { result = "complete" } = lastReceipt ?? {};
   if (isMounted && result !== "complete") backup.lastFailure = result;
   const unrestored = findUnrestoredSnapshot(history.unrestored);
@@ -248,8 +251,13 @@ function isOfFormerRepository(
   return used.length > 0 && used.every((one) => one !== undefined && one !== repository);
 }
 
-export const needsNoBackup = (claim: KubePvc): boolean =>
-  isExcludedFromBackups(claim.metadata.annotations[K8UP_BACKUP]) || isEphemeralClaim(claim);
+export function needsNoBackup(claim: KubePvc): boolean {
+  const { annotations, deletionTimestamp } = claim.metadata;
+  const wish = parseBackupAnnotation(annotations[K8UP_BACKUP]);
+  // The upkeep lets a deleted claim go with an invalid value: EXCLUDED_AS_DELETED.
+  const isLetGo = wish === "invalid" && deletionTimestamp !== undefined;
+  return wish === "excluded" || isLetGo || isEphemeralClaim(claim);
+}
 
 /** `since`: from when on the claim has had no backup. */
 function judgeSchedules(

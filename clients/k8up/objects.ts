@@ -120,9 +120,14 @@ export function parseBackupSchedule(object: unknown): BackupSchedule | undefined
 /** Where a snapshot has the files of a claim. Its host name is the namespace. */
 export const claimPathInSnapshot = (claim: string): string => `/data/${claim}`;
 
-/** `annotation`: the value of K8UP_BACKUP on the claim. */
-export const isExcludedFromBackups = (annotation = "true"): boolean =>
-  !/^(1|t|true)$/i.test(annotation);
+/**
+ * Reads the value of K8UP_BACKUP on a claim, as K8up does with Go's `strconv.ParseBool`. K8up backs
+ * up only an `included` claim: it silently skips an `invalid` one, such as "yes".
+ */
+export function parseBackupAnnotation(value = "true"): "included" | "excluded" | "invalid" {
+  if (["1", "t", "T", "true", "True", "TRUE"].includes(value)) return "included";
+  return ["0", "f", "F", "false", "False", "FALSE"].includes(value) ? "excluded" : "invalid";
+}
 
 const snapshot = z.object({
   id: z.string(),

@@ -1,6 +1,6 @@
-/** Finds the claims that K8up cannot mount. Each one also stops the backups of others. Pure. */
+/** Finds the claims that K8up skips, or cannot mount. The latter stop other backups too. Pure. */
 import { RESTIC_WRAPPER } from "../../contract/claimBackups";
-import { K8UP_BACKUP } from "./objects";
+import { K8UP_BACKUP, parseBackupAnnotation } from "./objects";
 
 /** K8up gives each volume of its pod the name of the claim. The pod has these besides. */
 const TAKEN_NAMES = ["k8up-dir", "restic-tmp-dir", "restic-cache-dir", RESTIC_WRAPPER];
@@ -23,3 +23,15 @@ export function findBackupObstacle(
 /** `claim`: NAMESPACE/NAME. */
 export const describeBackupObstacle = (claim: string, cause: string): string =>
   `${claim} makes the backups of its namespace fail.\n${cause}\n${EXCLUDE_CLAIM_REMEDY}`;
+
+export const SKIPPED_CLAIM_REMEDY =
+  'Set that annotation to "true" to back up the PVC, or to "false" to exclude it.';
+
+/** Why K8up skips a claim that nobody has excluded. `annotation`: its value of K8UP_BACKUP. */
+export function findSkipCause(annotation: string | undefined): string | undefined {
+  if (parseBackupAnnotation(annotation) !== "invalid") return undefined;
+  return `K8up cannot parse its annotation ${K8UP_BACKUP}: ${JSON.stringify(annotation)}`;
+}
+
+export const describeSkippedClaim = (claim: string, cause: string): string =>
+  `${claim} gets no backups.\n${cause}`;

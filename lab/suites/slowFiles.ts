@@ -7,6 +7,7 @@ export const SLOW_FILES = [
   "scripts/claims",
   "scripts/content",
   "scripts/crash",
+  "scripts/dailyCheckSweep",
   "scripts/disk",
   "scripts/growth",
   "scripts/k0sGuest",

@@ -2,7 +2,7 @@
 import { knownRows, knownValue } from "../../base/reading";
 import type { ClaimStatus } from "../../clients/apps/claims";
 import { isSeenToBeGone } from "../../clients/apps/localData";
-import type { DailyCheck } from "../../clients/k8up/dailyCheck";
+import type { BackupCheckResult, DailyCheck } from "../../clients/k8up/dailyCheck";
 import type { ClaimBackup } from "../../clients/k8up/health";
 import { CLAIM_BACKUPS_PAGE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
@@ -70,8 +70,12 @@ export function describeDailyCheck({ job, result }: DailyCheck = {}, now = Date.
   const title = "Daily check of the backups:";
   if (result === undefined) return `${title} none has ended yet.`;
   const outcome = result.faults.length === 0 ? "good" : "failed";
-  const call = result.isUrlCalled ? "It has called your URL." : "It has called no URL.";
-  return `${title} ${outcome}, ${formatAge(result.time, now)}. ${call}`;
+  return `${title} ${outcome}, ${formatAge(result.time, now)}. ${describeCall(result)}`;
+}
+
+function describeCall({ isUrlCalled, isCallConfirmed }: BackupCheckResult): string {
+  if (isCallConfirmed) return "It has called your URL.";
+  return isUrlCalled ? "The call of your URL is not confirmed." : "It has called no URL.";
 }
 
 function formatAge(time: string, now: number): string {
@@ -108,7 +112,12 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
     );
   }
   const fresh = rows.filter(
-    (row) => row.state === "scheduled" && mayAwaitRestore(row) && !row.lastFailure && !row.obstacle,
+    (row) =>
+      row.state === "scheduled" &&
+      mayAwaitRestore(row) &&
+      !row.lastFailure &&
+      !row.obstacle &&
+      !row.skipped,
   );
   if (fresh.length > 0) {
     lines.push(

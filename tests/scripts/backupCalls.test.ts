@@ -10,8 +10,8 @@ import { z } from "zod";
 import { assembleScript } from "../../clients/ssh/script";
 
 const work = mkdtempSync(join(tmpdir(), "calls-"));
-let answer = "";
-const monitor = createServer((_, response) => response.end(answer));
+let answer = { status: 200, text: "" };
+const monitor = createServer((_, response) => response.writeHead(answer.status).end(answer.text));
 beforeAll(() => once(monitor.listen(0, "127.0.0.1"), "listening"));
 afterAll(() => {
   monitor.close();
@@ -24,30 +24,37 @@ async function bash(script: string): Promise<string> {
 }
 
 test.each([
-  ["OK", "called"],
-  ["", "called"],
-  ['{"ok":true}', "called"],
-  ["Got it, thanks!", "called"],
-  ["OK (not found)", "the monitor has no check with this URL"],
-  ["OK (rate limited)", "the monitor has ignored the call, because it gets too many"],
-  ['{ "ok": false, "msg": "Monitor not found" }', "the monitor has refused the call"],
+  // healthchecks.io, also for a check that the call has created, and Uptime Kuma.
+  [200, "OK", "confirmed"],
+  [201, "Created", "confirmed"],
+  [200, '{"ok":true}', "confirmed"],
+  [204, "", "called"],
+  [200, "17", "called"],
+  [200, "Please log in", "called"],
+  [200, "OK (not found)", "the monitor has no check with this URL"],
+  [200, "OK (rate limited)", "the monitor has ignored the call, because it gets too many"],
+  [200, '{ "ok": false, "msg": "Monitor not found" }', "the monitor has refused the call"],
   [
+    200,
     "<!DOCTYPE html>\n<title>Log in</title>",
     "it leads to a web page, and not to the monitor's check",
   ],
-])("a monitor answers %j with the status 200: %s", async (text, result) => {
-  answer = text;
+  [302, "OK", "its server has answered with the status 302"],
+  [404, '{"ok":false}', "its server has answered with the status 404"],
+])("a monitor answers with %d and %j: %s", async (status, text, result) => {
+  answer = { status, text };
   const { port } = z.object({ port: z.number() }).parse(monitor.address());
-  const functions = assembleScript("backup-check").match(
-    /^(explain_answer|call_url)\(\)[^]*?^\}/gm,
-  );
+  const functions = assembleScript("backup-check").match(/^(judge_answer|call_url)\(\)[^]*?^\}/gm);
+  const secret = { data: { site: btoa(`http://127.0.0.1:${port}/ping`) } };
   const script = `${functions?.join("\n") ?? ""}
-    echo {} >"$work/settings"
-    read_entry() { echo http://127.0.0.1:${port}/ping; }
+    rm -f "$work/answer"
+    : >"$work/fields"
+    echo '{"data": {"stack": "site"}}' >"$work/settings"
+    read_object() { echo '${JSON.stringify(secret)}' >"$1"; }
     fault() { echo "$2"; }
-    is_called=false
     call_url
-    if $is_called; then echo called; fi`;
+    jq -r 'select(.isUrlCalled) | if .isCallConfirmed then "confirmed" else "called" end' \\
+      "$work/fields"`;
   expect(await bash(script)).toBe(result);
 });
 
@@ -58,6 +65,7 @@ test("a controller sends its backup through the proxy, and asks its own API dire
   const script = `${assembleScript("k0s-upload")}
     BACKUP_PROXY=$work/proxy upload_directory=$work archive_name=a store=b
     open_store() { :; }
+    cluster_identity() { :; }
     run_k0s() { echo "kubectl \${HTTPS_PROXY:-directly}"; }
     send_backup 60
     kube version`;

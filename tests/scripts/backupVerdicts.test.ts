@@ -62,6 +62,8 @@ const accepted = (hours: number) => ({
   [CLAIM_DATA_SINCE]: ago(hours),
 });
 
+const wish = (value: string) => ({ "k8up.io/backup": value });
+
 const CLAIMS: [string, Claim, string[]][] = [
   ["a fresh backup", { backups: [{ age: 29 }] }, []],
   ["an old backup", { backups: [{ age: 31 }] }, ["claim"]],
@@ -70,7 +72,30 @@ const CLAIMS: [string, Claim, string[]][] = [
   ["a backup from the future", { backups: [{ age: 40 }, { age: -2 }] }, ["claim"]],
   ["unreadable files", { backups: [{ age: 25 }, { age: 1, result: "incomplete" }] }, ["claim"]],
   ["a success after a failure", { backups: [{ age: 25, result: "failed" }, { age: 1 }] }, []],
-  ["an exclusion", { backups: [], annotations: { "k8up.io/backup": "false" } }, []],
+  ["an exclusion", { backups: [], annotations: wish("false") }, []],
+  ["an exclusion by 0", { backups: [], annotations: wish("0") }, []],
+  ["an inclusion", { backups: [{ age: 1 }], annotations: wish("True") }, []],
+  ["an inclusion, but no backup", { backups: [], annotations: wish("T") }, ["claim"]],
+  ...["yes", "no", "tRue", "fAlse", "", "deleted"].map((value): [string, Claim, string[]] => [
+    `the annotation "${value}"`,
+    { backups: [{ age: 1 }], annotations: wish(value) },
+    ["skipped"],
+  ]),
+  ['"yes", and no backup', { backups: [], annotations: wish("yes") }, ["skipped", "claim"]],
+  [
+    '"yes", and no schedule',
+    { backups: [], annotations: wish("yes"), hasSchedule: false },
+    ["unscheduled"],
+  ],
+  [
+    "a declined second writer, whose backup alone is fresh",
+    {
+      age: 100,
+      backups: [{ age: 60 }, { age: 3, ...OLD }],
+      annotations: { ...accepted(90), [CLAIM_ACCEPTED]: ago(2) },
+    },
+    ["claim"],
+  ],
   ["no schedule", { backups: [], hasSchedule: false }, ["unscheduled"]],
   ["backups, but no volume", { backups: [{ age: 1 }], isUnbound: true }, ["unbound"]],
   ["a new volume", { age: 5, backups: [{ age: 6, ...OLD }, { age: 1 }] }, ["replaced"]],
@@ -139,6 +164,7 @@ test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
   const own = seen?.claims["shop/data"];
   const ofStatus = {
     writer: own?.foreign,
+    skipped: own?.skipped,
     unbound: seen?.unbound,
     unscheduled: own?.state === "unscheduled",
     replaced: own?.unrestored,

@@ -30,7 +30,7 @@ const JSON_KEYS: Readonly<Record<string, string>> = {
   "backup verify":
     `\`file\`, ${FINDINGS}, and \`backup\`: null with a finding, else ` +
     "`cluster`, `caFingerprint`, `address`, `made` and `snapshotBytes`",
-  "claims check": `\`isUrlCalled\` and ${FINDINGS}`,
+  "claims check": `\`isUrlCalled\`, \`isCallConfirmed\` and ${FINDINGS}`,
   "claims snapshots":
     "`claim` and `backups`, the oldest first, each with `id`, `time`, `files`, `bytes`, " +
     "`isComplete` and `isOfPresentVolume`. What a backup has not recorded is null",

@@ -6,8 +6,8 @@ import {
   EXCLUDED_AS_DELETED,
   K8UP_API,
   K8UP_BACKUP,
-  isExcludedFromBackups,
   listBackupSchedules,
+  parseBackupAnnotation,
   parseK8upRun,
 } from "../../../clients/k8up/objects";
 import type { BackupSchedule } from "../../../clients/k8up/objects";
@@ -134,7 +134,7 @@ async function letDeletedClaimsGo({ objects }: ClaimWork, namespace: string): Pr
   const finished = (await listK8upPods(objects, namespace)).filter(hasPodEnded);
   for (const { metadata } of await listVolumeClaims(objects)) {
     if (metadata.namespace !== namespace || metadata.deletionTimestamp === undefined) continue;
-    if (!isExcludedFromBackups(metadata.annotations[K8UP_BACKUP])) {
+    if (parseBackupAnnotation(metadata.annotations[K8UP_BACKUP]) === "included") {
       const mark = { uid: metadata.uid, annotations: { [K8UP_BACKUP]: EXCLUDED_AS_DELETED } };
       await patchObject(objects, pvcApiPath(metadata), { metadata: mark }).catch(
         ifNotFound(undefined),

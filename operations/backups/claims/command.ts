@@ -8,7 +8,12 @@ import type { ClaimBackup } from "../../../clients/k8up/health";
 import { describeClaimHistory } from "../../../clients/k8up/history";
 import type { ClaimHistory } from "../../../clients/k8up/history";
 import type { BackupSchedule } from "../../../clients/k8up/objects";
-import { EXCLUDE_CLAIM_REMEDY, describeBackupObstacle } from "../../../clients/k8up/obstacles";
+import {
+  EXCLUDE_CLAIM_REMEDY,
+  SKIPPED_CLAIM_REMEDY,
+  describeSkippedClaim,
+  describeBackupObstacle,
+} from "../../../clients/k8up/obstacles";
 import { isSnapshotIncomplete } from "../../../clients/k8up/receipts";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
@@ -100,7 +105,12 @@ export async function backUpClaimsAndReport(
   const claims = (await observe()).filter(([, { state }]) => state !== "excluded");
   if (claims.length === 0) terminal.print(`${schedule.namespace} has no claim to back up.`);
   let isComplete = true;
-  for (const [claim, { newest = "", lastFailure }] of claims) {
+  for (const [claim, { newest = "", lastFailure, skipped }] of claims) {
+    if (skipped !== undefined) {
+      isComplete = false;
+      terminal.note(`error: ${describeSkippedClaim(claim, skipped)}\n${SKIPPED_CLAIM_REMEDY}`);
+      continue;
+    }
     const cause = await explainClaim(claim.slice(prefix.length));
     if (cause === undefined && Date.parse(newest) >= Date.parse(began)) {
       terminal.print(`${claim} is backed up.`);
@@ -118,15 +128,18 @@ export async function backUpClaimsAndReport(
   return isComplete;
 }
 
+const UNCONFIRMED_CALL =
+  "Your URL has answered, but has not confirmed the call. See whether your monitor shows it.";
+
 export function claimsCheckCommand(
   terminal: Terminal,
   flags: StackFlags & JsonFlag,
 ): Promise<ExitCode> {
   return withClaims(terminal, flags, async (work) => {
-    const { faults, isUrlCalled } = await runDailyCheck(work);
+    const { faults, isUrlCalled, isCallConfirmed = false } = await runDailyCheck(work);
     const findings = faults.map(explainCheckFault).map(({ what, remedy }) => ({ what, remedy }));
     if (flags.json) {
-      printJson(terminal, { findings, isUrlCalled });
+      printJson(terminal, { findings, isUrlCalled, isCallConfirmed });
       return faults.length > 0 ? EXIT.findings : EXIT.done;
     }
     for (const { what, remedy } of findings) {
@@ -134,7 +147,8 @@ export function claimsCheckCommand(
     }
     if (faults.length > 0) return EXIT.findings;
     terminal.print("No backup is overdue, and today's share of their data is intact.");
-    terminal.print(isUrlCalled ? "Your URL was called." : "This stack has no URL to call.");
+    if (isCallConfirmed) terminal.print("Your URL was called.");
+    else terminal.print(isUrlCalled ? UNCONFIRMED_CALL : "This stack has no URL to call.");
     return EXIT.done;
   });
 }

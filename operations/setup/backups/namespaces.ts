@@ -1,6 +1,12 @@
 /** Finds the namespaces of the GitOps tree that need backups. */
-import { K8UP_BACKUP, isExcludedFromBackups } from "../../../clients/k8up/objects";
-import { describeBackupObstacle, findBackupObstacle } from "../../../clients/k8up/obstacles";
+import { K8UP_BACKUP, parseBackupAnnotation } from "../../../clients/k8up/objects";
+import {
+  SKIPPED_CLAIM_REMEDY,
+  describeBackupObstacle,
+  describeSkippedClaim,
+  findBackupObstacle,
+  findSkipCause,
+} from "../../../clients/k8up/obstacles";
 import type { ResolvedSeed } from "../../../gitops/seeds";
 import { listAt, textAt } from "../../../gitops/tree/json";
 import type { TreeObject } from "../../../gitops/tree/objects";
@@ -27,7 +33,7 @@ export async function findNamespacesWithData(
   return [...found].filter((name) => ![...OF_PLATFORM, ...ofSeeds].includes(name)).sort();
 }
 
-/** A warning for each claim of these namespaces that K8up cannot mount. */
+/** A warning for each claim of these namespaces that K8up skips, or cannot mount. */
 export async function findUnmountableClaims(
   objects: readonly TreeObject[],
   namespaces: readonly string[],
@@ -38,9 +44,14 @@ export async function findUnmountableClaims(
     if (!namespaces.includes(namespace) || !(isSet || kind === "PersistentVolumeClaim")) continue;
     const { object } = await read();
     for (const claim of isSet ? listAt(object, "spec", "volumeClaimTemplates") : [object]) {
-      const annotation = textAt(claim, "metadata", "annotations", K8UP_BACKUP);
-      if (annotation !== "" && isExcludedFromBackups(annotation)) continue;
+      const annotation = textAt(claim, "metadata", "annotations", K8UP_BACKUP) || undefined;
       const own = isSet ? `${textAt(claim, "metadata", "name")}-${name}-0` : name;
+      const skipped = findSkipCause(annotation);
+      if (skipped !== undefined) {
+        const what = describeSkippedClaim(`${namespace}/${own}`, skipped);
+        warnings.push(`${what}\n${SKIPPED_CLAIM_REMEDY}`);
+      }
+      if (parseBackupAnnotation(annotation) !== "included") continue;
       const cause = findBackupObstacle(own, textAt(claim, "spec", "volumeMode"));
       if (cause !== undefined) warnings.push(describeBackupObstacle(`${namespace}/${own}`, cause));
     }

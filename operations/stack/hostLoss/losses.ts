@@ -121,7 +121,7 @@ function hasStoredBackup({ upload, result }: DailyCheck, name: string): boolean 
   return !result?.faults.some(({ kind, repository }) =>
     kind === "damaged"
       ? repository !== "claims"
-      : isCheckLater && ["store", "cluster"].includes(kind),
+      : isCheckLater && ["store", "cluster", "broken"].includes(kind),
   );
 }
 

@@ -3,7 +3,11 @@ import { knownValue } from "../../../base/reading";
 import { CRON_SYNTAX } from "../../../clients/k8up/cron";
 import type { ClaimBackups } from "../../../clients/k8up/health";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
-import { EXCLUDE_CLAIM_REMEDY } from "../../../clients/k8up/obstacles";
+import {
+  EXCLUDE_CLAIM_REMEDY,
+  SKIPPED_CLAIM_REMEDY,
+  describeSkippedClaim,
+} from "../../../clients/k8up/obstacles";
 import { shortList } from "../../../contract/plural";
 import { describeBackupPruning, listBlockedByLostVolume } from "./claimData";
 import {
@@ -90,6 +94,9 @@ export const explainUnboundClaim = (claim: string): StackFinding =>
     "If you no longer need it, delete the claim.",
   );
 
+export const explainSkippedClaim = (claim: string, cause: string): StackFinding =>
+  backupFault(claim, describeSkippedClaim(claim, cause), SKIPPED_CLAIM_REMEDY);
+
 export const explainSecondWriter = (claim: string, cause: string): StackFinding =>
   backupFault(
     claim,
@@ -105,6 +112,7 @@ function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {
   const { claim, data, obstacle, isDeleted, lastFailure, unrestored, keptUntil } = row;
   // terminating.ts has its finding.
   if (isDeleted) return undefined;
+  if (row.skipped) return explainSkippedClaim(claim, row.skipped);
   if (obstacle) {
     const what = `${claim} makes the backups of its namespace fail.\n${obstacle}`;
     return backupFault(claim, what, EXCLUDE_CLAIM_REMEDY);

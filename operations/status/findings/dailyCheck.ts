@@ -5,7 +5,7 @@ import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dail
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { explainSecondWriter, explainUnboundClaim } from "./claimBackups";
+import { explainSecondWriter, explainSkippedClaim, explainUnboundClaim } from "./claimBackups";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -90,6 +90,8 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         `To keep what it has now: ${ownCommand(`claims accept ${claim}`)}`,
         AGAIN,
       );
+    case "skipped":
+      return explainSkippedClaim(claim, cause);
     case "unbound":
       return explainUnboundClaim(claim);
     case "writer":

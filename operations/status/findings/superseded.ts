@@ -42,6 +42,7 @@ function isSuperseded(fault: BackupCheckFault, stack: ObservedStack, now: number
     case "writer":
     case "unscheduled":
     case "replaced":
+    case "skipped":
     case "unbound":
       return isClaimFaultSuperseded(fault, backups, isAfterCheck);
     case "store":
@@ -80,7 +81,8 @@ function isClaimFaultSuperseded(
     const isReported = claim.foreign !== undefined;
     return isReported || isAfterCheck(claim.accepted);
   }
-  if (claim.state === "excluded") return true;
+  // `status` has read the annotation itself.
+  if (claim.state === "excluded" || kind === "skipped") return true;
   if (kind === "unscheduled") return claim.state !== "unscheduled";
   if (kind === "replaced" || kind === "unbound") {
     const isReported = claim.unrestored !== undefined;

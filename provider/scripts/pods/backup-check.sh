@@ -7,7 +7,12 @@
 # 3. Does a second cluster write to the same repositories?
 # It also asks the cluster whether a member is down, because a dead host may miss no backup.
 # It calls the owner's URL only if it has found no fault, and records the result for `status`.
+#
+# A read that fails, or whose answer has another form, ends its part of the check. That is a fault
+# which names the part, and the other parts still run. tests/scripts/dailyCheckSweep.test.ts fails
+# each read in turn.
 set -euo pipefail
+shopt -s inherit_errexit
 
 NO_REPOSITORY=10
 # How long a member may be down, as for a restart of its host.
@@ -15,6 +20,8 @@ RESTART_MINUTES=15
 work=$(mktemp -d)
 export RESTIC_CACHE_DIR=$work/cache
 : >"$work/faults"
+# Fields of the result, as JSON objects. A later one overrides an earlier one.
+: >"$work/fields"
 
 kube() { timeout 120 kubectl --namespace=k8up "$@"; }
 
@@ -27,30 +34,70 @@ fault() {
 
 first_error() { grep -m 1 . "$work/errors" || echo "it has ended without a message"; }
 
+# give_up CAUSE: ends this part of the check.
+give_up() {
+  printf '%s\n' "$1" | tee "$work/cause" >&2
+  exit 1
+}
+
+# require_form FILE WHAT CONDITION: gives up unless the file has one JSON value that meets the
+# condition of jq. The errors of jq could quote a secret.
+require_form() {
+  jq --exit-status --slurp "length == 1 and (.[0] | $3)" "$1" >/dev/null 2>&1 ||
+    give_up "$2: the answer has an unexpected form"
+}
+
+# read_list FILE KINDS OPTION
+read_list() {
+  kube get "$2" "$3" --output=json >"$1" 2>"$work/errors" || give_up "$2: $(first_error)"
+  require_form "$1" "$2" '.items | type == "array" and all(.kind and .metadata.name)'
+}
+
+# read_object FILE KIND NAME [CONDITION]: leaves null if the API server says that the object does
+# not exist. With --ignore-not-found, an empty answer would pass for that.
+read_object() {
+  if kube get "$2" "$3" --output=json >"$1" 2>"$work/errors" </dev/null; then
+    require_form "$1" "$2 $3" ".metadata.name and (${4:-true})"
+  elif grep -q '^Error from server (NotFound): .*" not found$' "$work/errors"; then
+    echo null >"$1"
+  else
+    give_up "$2 $3: $(first_error)"
+  fi
+}
+
 # recognise_repository ID: the next backup creates a wiped repository again, and only its ID shows
 # that. So the first ID of an address stays in the result. ID is empty if there is no repository.
 recognise_repository() {
   local known
-  known=$(jq --raw-output '.[env.RESTIC_REPOSITORY] // ""' <<<"$repositories")
+  known=$(jq --raw-output '.repositories[env.RESTIC_REPOSITORY] // ""' "$work/previous")
   if [[ -z $known ]]; then
-    repositories=$(jq --arg id "$1" '.[env.RESTIC_REPOSITORY] = $id' <<<"$repositories")
+    jq --null-input --arg id "$1" '{repositories: {(env.RESTIC_REPOSITORY): $id}}' >>"$work/fields"
   elif [[ $known != "$1" ]]; then
     fault wiped "$RESTIC_REPOSITORY"
   fi
 }
 
+# Ends this part of the check, with the last error of restic.
+give_up_on_store() {
+  fault store "$(first_error)"
+  exit 0
+}
+
 # list_snapshots FILE: leaves an empty list if the repository does not exist yet.
 list_snapshots() {
-  local code=0
-  echo '[]' >"$1"
+  local code=0 id
   probe_repository >"$work/config" 2>"$work/errors" || code=$?
-  if ((code == 0 || code == NO_REPOSITORY)); then
-    recognise_repository "$(jq --raw-output .id "$work/config")"
+  if ((code == NO_REPOSITORY)); then
+    recognise_repository ""
+    echo '[]' >"$1"
+    return
   fi
-  ((code != NO_REPOSITORY)) || return 0
-  ((code == 0)) && restic snapshots --json --no-lock >"$1" 2>"$work/errors" && return
-  fault store "$(first_error)"
-  return 1
+  ((code == 0)) || give_up_on_store
+  require_form "$work/config" "restic cat config" '.id | length > 0'
+  id=$(jq --raw-output .id "$work/config")
+  recognise_repository "$id"
+  restic snapshots --json --no-lock >"$1" 2>"$work/errors" || give_up_on_store
+  require_form "$1" "restic snapshots" 'type == "array" and all(.id and .time)'
 }
 
 # read_back ARGUMENT...: runs restic without a lock, which would hold up the backups. A prune moves
@@ -68,25 +115,26 @@ read_back() {
 
 # A controller need not be a Node, but it renews a lease while it runs.
 check_members() {
-  local stopped joined name kind since
+  local stopped has_left name kind since
   stopped=$(jq --raw-output '.data.stoppedMembers // "" | ascii_downcase' "$work/settings")
-  kube get nodes,leases --namespace=kube-node-lease --output=json |
-    jq --raw-output --argjson minutes "$RESTART_MINUTES" "$TIMES"'
-      .items[]
-      | .metadata.name as $name
-      | .kind as $kind
-      | if $kind == "Node" then
-          .status.conditions[]? | select(.type == "Ready" and .status != "True").lastTransitionTime
-        else select($name | startswith("k0s-ctrl-")).spec.renewTime end
-      | values | seconds | select(is_older($minutes / 60))
-      | "\($name | ltrimstr("k0s-ctrl-")) \($kind) \(shown)"' >"$work/down"
+  read_list "$work/members" nodes,leases --namespace=kube-node-lease
+  jq --raw-output --argjson minutes "$RESTART_MINUTES" "$TIMES"'
+    .items[]
+    | .metadata.name as $name
+    | .kind as $kind
+    | if $kind == "Node" then
+        .status.conditions[]? | select(.type == "Ready" and .status != "True").lastTransitionTime
+      else select($name | startswith("k0s-ctrl-")).spec.renewTime end
+    | values | seconds | select(is_older($minutes / 60))
+    | "\($name | ltrimstr("k0s-ctrl-")) \($kind) \(shown)"' "$work/members" >"$work/down"
   while read -r name kind since; do
     [[ $stopped != */"$name"/* ]] || continue
     if [[ $kind == Lease ]]; then
       # The lease of a removed controller stays.
-      joined=$(kube get etcdmember "$name" --ignore-not-found \
-        --output='jsonpath={.status.conditions[?(@.type=="Joined")].status}' </dev/null)
-      [[ $joined == True ]] || continue
+      read_object "$work/member" etcdmember "$name"
+      has_left=$(jq '. == null
+        or any(.status.conditions[]?; .type == "Joined" and .status == "False")' "$work/member")
+      [[ $has_left == false ]] || continue
     fi
     jq --null-input --compact-output --arg name "$name" --arg since "$since" \
       '{kind: "member", member: $name, cause: "it is down since \($since)"}' >>"$work/faults"
@@ -94,17 +142,18 @@ check_members() {
 }
 
 # check_other_clusters IDENTITY: looks for backups that another cluster has made since this one
-# began, and since the previous check.
+# began, and since the last check that has come this far.
 check_other_clusters() {
-  kube get namespace kube-system --output=json >"$work/namespace"
-  jq --compact-output --slurp --arg host "$1" --arg checked "$last_check" "$TIMES"'
-    . as [{$metadata}, $snapshots]
-    | ( [ ($metadata.creationTimestamp, $checked | fromdate),
+  read_object "$work/namespace" namespace kube-system
+  jq --compact-output --slurp --arg host "$1" "$TIMES"'
+    . as [{$metadata}, $snapshots, {$writersChecked}]
+    | ( [ ($metadata.creationTimestamp, $writersChecked | fromdate),
           ($metadata.annotations["pulumi-microvm/restored"] // 0 | tonumber) ] | max ) as $since
     | [$snapshots[] | select(.hostname != $host).time | seconds | select(is_future | not)]
     | max | select(. > $since)
     | {kind: "writer", cause: "its last backup is of \(shown)"}
-  ' "$work/namespace" "$work/snapshots" >>"$work/faults"
+  ' "$work/namespace" "$work/snapshots" "$work/previous" >>"$work/faults"
+  jq '{writersChecked: .began}' "$work/previous" >>"$work/fields"
 }
 
 check_cluster() {
@@ -112,12 +161,13 @@ check_cluster() {
   schedule=$(jq --raw-output .data.clusterSchedule "$work/settings")
   [[ $schedule != none ]] || return 0
   export RESTIC_REPOSITORY=$store.cluster
-  list_snapshots "$work/snapshots" || return 0
-  identity=$(cluster_identity)
+  list_snapshots "$work/snapshots"
+  identity=$(cluster_identity 2>"$work/errors") || give_up "namespace kube-system: $(first_error)"
   check_other_clusters "$identity"
-  failure=$(read_entry configmap cluster-backup-result pruneFault)
+  read_object "$work/upload" configmap cluster-backup-result .data.fault
+  failure=$(jq --raw-output '.data.pruneFault // ""' "$work/upload")
   [[ -z $failure ]] || fault prune "$failure"
-  failure=$(read_entry configmap cluster-backup-result fault)
+  failure=$(jq --raw-output '.data.fault // ""' "$work/upload")
   newest=$(jq --arg host "$identity" "$TIMES"'
     map(select(.hostname == $host) | .time |= seconds | select(.time | is_future | not))
     | max_by(.time)' "$work/snapshots")
@@ -131,83 +181,141 @@ check_cluster() {
 check_claims() {
   local repository=claims
   export RESTIC_REPOSITORY=$store
-  kube get schedules.k8up.io,persistentvolumeclaims --all-namespaces --output=json >"$work/objects"
-  list_snapshots "$work/snapshots" || return 0
+  read_list "$work/objects" schedules.k8up.io,persistentvolumeclaims --all-namespaces
+  list_snapshots "$work/snapshots"
   judge_claims "$work/settings" "$work/objects" "$work/snapshots" >>"$work/faults"
   [[ $(jq length "$work/snapshots") == 0 ]] ||
     read_back check --read-data-subset="$share/$READ_DAYS"
 }
 
-# explain_answer FILE: says why a monitor has not taken a call that it has answered with success.
-# It never quotes the answer, which may repeat the URL.
-explain_answer() {
+# judge_answer FILE: for an answer with the status 2xx. It never quotes the answer, which may repeat
+# the URL. healthchecks.io confirms a call with `OK` or `Created`, and Uptime Kuma with `ok: true`.
+# Another monitor may answer anything, so that is neither a fault nor a confirmation.
+judge_answer() {
   local answer=''
   [[ ! -e $1 ]] || answer=$(head -c 2000 "$1" | tr -d '[:space:]\000' | tr '[:upper:]' '[:lower:]')
   case $answer in
-    'ok(notfound)'*) echo "the monitor has no check with this URL" ;;
-    'ok(ratelimited)'*) echo "the monitor has ignored the call, because it gets too many" ;;
-    'ok('* | '{'*'"ok":false'*) echo "the monitor has refused the call" ;;
-    '<!doctypehtml'* | '<html'*) echo "it leads to a web page, and not to the monitor's check" ;;
+    'ok(notfound)'*) fault ping "the monitor has no check with this URL" ;;
+    'ok(ratelimited)'*) fault ping "the monitor has ignored the call, because it gets too many" ;;
+    'ok('* | '{'*'"ok":false'*) fault ping "the monitor has refused the call" ;;
+    '<!doctypehtml'* | '<html'*)
+      fault ping "it leads to a web page, and not to the monitor's check"
+      ;;
+    ok | created | '{"ok":true}')
+      echo '{"isUrlCalled": true, "isCallConfirmed": true}' >>"$work/fields"
+      ;;
+    *) echo '{"isUrlCalled": true}' >>"$work/fields" ;;
   esac
 }
 
 # The Secret has the URL under the name of its stack. So no copy and no other stack finds it.
 call_url() {
-  local url stack code=0 status refusal
-  stack=$(jq --raw-output .data.stack "$work/settings")
-  url=$(read_entry secret backup-ping "$stack")
+  local url code=0 status
+  [[ ! -s $work/faults ]] || return 0
+  read_object "$work/ping" secret backup-ping
+  url=$(jq --slurp --raw-output '.[1].data[.[0].data.stack] // "" | @base64d' \
+    "$work/settings" "$work/ping")
   [[ -n $url ]] || return 0
   # The URL stays out of the arguments, and out of the messages of curl.
   status=$(printf 'url = "%s"\n' "$url" | curl --config - --globoff --silent --fail --location \
     --max-time 20 --retry 3 --output "$work/answer" --write-out '%{http_code}') || code=$?
-  if ((code == 0)); then
-    refusal=$(explain_answer "$work/answer")
-    if [[ -z $refusal ]]; then is_called=true; else fault ping "$refusal"; fi
-  elif [[ $status == 000 ]]; then
-    fault ping "curl has exited with $code"
-  else
+  if [[ $status == [345]?? ]]; then
     fault ping "its server has answered with the status $status"
+  elif [[ $code == 0 && $status == 2?? ]]; then
+    judge_answer "$work/answer"
+  else
+    fault ping "curl has exited with $code"
   fi
 }
 
-# Runs at each exit, so that a check which breaks off is no good one. After a signal, the exit code
-# here can be 0.
+# Leaves what the check remembers. Earlier releases have stored fewer fields.
+read_previous_result() {
+  read_object "$work/stored" configmap backup-check-result '.data.result | fromjson
+    | (.time | fromdate) and (.nextShare // 1 | floor) and (.repositories // {} | keys)'
+  jq '.data.result // "{}" | fromjson
+    | { nextShare: (.nextShare // 1),
+        repositories: (.repositories // {}),
+        writersChecked: (.writersChecked // .time // (0 | todate)),
+        began: (now | todate) }' "$work/stored" >"$work/previous"
+}
+
+read_settings() {
+  read_object "$work/settings" configmap backup-store '.data | .stack and .clusterSchedule'
+  [[ $(<"$work/settings") != null ]] || give_up "the ConfigMap k8up/backup-store is missing"
+}
+
+# attempt FUNCTION: runs it in a subshell, and sets `cause` if it fails. In the background, `set -e`
+# holds although the exit code is tested, and a signal ends the wait at once.
+attempt() {
+  local code=0
+  cause=''
+  : >"$work/cause"
+  "$1" &
+  wait $! || code=$?
+  ((code != 0)) || return 0
+  cause=$(<"$work/cause")
+  cause=${cause:-it has ended with the exit code $code}
+}
+
+# run_part FUNCTION: runs the first of the parts that are left.
+run_part() {
+  attempt "$1"
+  [[ -z $cause ]] || fault broken "it has not checked ${parts_left[0]}: $cause"
+  parts_left=("${parts_left[@]:1}")
+}
+
+# stop CAUSE: ends the whole check.
+stop() {
+  stop_cause=$1
+  exit 1
+}
+
+# Runs at each exit, so that a check which breaks off is no good one.
 record_result() {
-  local code=$? cause="it was interrupted"
-  ((code == 0)) || cause="it has ended with the exit code $code"
-  [[ $is_finished == true ]] || fault broken "$cause"
-  jq --slurp --argjson called "$is_called" --argjson share "$share" --argjson ids "$repositories" '
-    { time: (now | todate),
-      isUrlCalled: $called,
-      nextShare: ($share + if any(.kind | IN("store", "damaged", "broken")) then 0 else 1 end),
-      repositories: $ids,
-      faults: unique_by([.kind, .claim, .member, .repository, select(.kind == "wiped").cause])
-        [:1000] }
+  local code=$? parts
+  if ((${#parts_left[@]} > 0)); then
+    printf -v parts '%s, ' "${parts_left[@]}"
+    fault broken "it has not checked ${parts%, }: ${stop_cause:-it has ended with the code $code}"
+  fi
+  jq --slurp --argjson share "$share" --slurpfile previous "$work/previous" \
+    --slurpfile fields "$work/fields" '
+    reduce $fields[] as $more (
+      ($previous[0] | {repositories, writersChecked}) + {
+        time: (now | todate),
+        isUrlCalled: false,
+        isCallConfirmed: false,
+        nextShare: ($share + if any(.kind | IN("store", "damaged", "broken")) then 0 else 1 end),
+        faults: unique_by(
+          [.kind, .claim, .member, .repository, select(.kind | IN("wiped", "broken")).cause]
+        )[:1000] };
+      . * $more)
   ' "$work/faults" | tee "$work/result"
   write_result backup-check-result --from-file="result=$work/result"
   [[ ! -s $work/faults ]] || exit 1
 }
 
-is_called=false
-is_finished=false
-previous=$(read_entry configmap backup-check-result result)
-share=$(jq --slurp '.[0].nextShare // 1' <<<"$previous")
-last_check=$(jq --slurp --raw-output '.[0].time // (0 | todate)' <<<"$previous")
-repositories=$(jq --slurp '.[0].repositories // {}' <<<"$previous")
+# A new result would forget the IDs of the repositories. The old one stays, and becomes overdue.
+attempt read_previous_result
+if [[ -n $cause ]]; then
+  echo "it has not checked anything, because it cannot read its last result: $cause" >&2
+  exit 1
+fi
+share=$(jq .nextShare "$work/previous")
+parts_left=("the cluster's backups" "the PVCs' backups" "the members" "your URL")
 trap record_result EXIT
+trap 'stop "it was interrupted"' TERM
 if [[ ! ${READ_DAYS:-} =~ ^[1-9][0-9]{0,2}$ ]] || ((READ_DAYS > 256)); then
-  fault broken "READ_DAYS in its CronJob must be a number from 1 to 256"
-  is_finished=true
-  exit 0
+  stop "READ_DAYS in its CronJob must be a number from 1 to 256"
 fi
 ((share <= READ_DAYS)) || share=1
-kube get configmap backup-store --output=json >"$work/settings"
+attempt read_settings
+[[ -z $cause ]] || stop "$cause"
 if open_store "$work" 2>"$work/errors"; then
-  check_cluster
-  check_claims
+  run_part check_cluster
+  run_part check_claims
 else
   fault store "$(first_error)"
+  parts_left=("${parts_left[@]:2}")
 fi
-check_members
-[[ -s $work/faults ]] || call_url
-is_finished=true
+run_part check_members
+run_part call_url

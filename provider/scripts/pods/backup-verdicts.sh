@@ -49,7 +49,7 @@ RECEIPTS='
 HISTORY='
   def needs_backup:
     .deletionTimestamp == null
-    and (.annotations["k8up.io/backup"] // "t" | ascii_downcase | IN("1", "t", "true"))
+    and (.annotations["k8up.io/backup"] | IN("0", "f", "F", "false", "False", "FALSE") | not)
     and (any(.ownerReferences[]?; .kind == "Pod" and .controller) | not);
   def history($all):
     .spec.volumeName as $volume
@@ -75,6 +75,11 @@ CLAIM_FAULTS='
     | [.foreign[].time | select(. > $declined_until and (is_future | not))]
     | max | values
     | {kind: "writer", cause: "its last backup is of \(shown)"};
+  # K8up parses the annotation with ParseBool of Go, and silently skips a claim with another value.
+  def skipped:
+    select(.volume and .has_schedule)
+    | .annotation | values | select(IN("1", "t", "T", "true", "True", "TRUE") | not)
+    | {kind: "skipped", cause: "K8up cannot parse its annotation k8up.io/backup: \(tojson)"};
   def without_volume:
     select(.all != []) | {kind: "unbound", cause: "it has backups, but no volume"};
   # A Schedule of the user can have another store. The claim of Gitea is filled by up.
@@ -94,6 +99,7 @@ CLAIM_FAULTS='
     | {kind: "claim", cause: .};
   def faults($hours):
     second_writer,
+    skipped,
     if .volume == null then without_volume
     elif .is_ours | not then outside_our_schedules
     elif .earlier != [] and (.is_accepted | not) then
@@ -114,11 +120,12 @@ judge_claims() {
     | ($schedules | INDEX(.namespace)) as $schedules
     | $objects.items[]
     | select(.kind == "PersistentVolumeClaim" and (.metadata | needs_backup))
-    | .metadata as {$namespace, $name}
+    | .metadata as {$namespace, $name, $annotations}
     | ( [.metadata, $schedules[$namespace], $settings.metadata | .creationTimestamp // empty]
         | map(fromdate) | max ) as $expected_since
     | history($receipts["\($namespace)/\($name)"] // [])
     | . + { $name,
+            annotation: $annotations["k8up.io/backup"],
             is_ours: ($namespace | IN($our_namespaces[])),
             has_schedule: ($schedules[$namespace] != null),
             is_due: ($expected_since | is_older($hours)) }

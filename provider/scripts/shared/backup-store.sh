@@ -67,7 +67,13 @@ probe_repository() {
 cluster_identity() {
   identity_text=$(kube get namespace kube-system \
     '--output=jsonpath={.metadata.uid}.{.metadata.annotations.pulumi-microvm/restored}') || return
-  printf '%s' "${identity_text%.}"
+  case $identity_text in
+    ????????-????-????-????-????????????.*) printf '%s' "${identity_text%.}" ;;
+    *)
+      echo "the answer of the API server has no UID of the namespace kube-system" >&2
+      return 1
+      ;;
+  esac
 }
 
 # write_result NAME OPTION...: replaces a ConfigMap that `status` reads.

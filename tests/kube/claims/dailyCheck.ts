@@ -207,7 +207,8 @@ export function testDailyCheck() {
     const script = join(backups.directory, "terminated");
     writeFileSync(script, `restic() { kill -TERM $$; }\n${assembleScript("backup-check")}`);
     await shop.sh(`KUBECONFIG=~/kubeconfig TMPDIR=~ READ_DAYS=28 bash ${script} || true`);
-    expect(await readResult()).toMatchObject({ nextShare, faults: [{ kind: "broken" }] });
+    const fault = { kind: "broken", cause: expect.stringMatching(/not checked.*interrupted/) };
+    expect(await readResult()).toMatchObject({ nextShare, faults: [fault] });
   });
 
   test("a changed pack is found within the days of a round, and stays reported", async () => {

@@ -155,8 +155,11 @@ export function testNeighbours() {
     await backups.storage.sh("kubectl -n raw-disk annotate pvc disk k8up.io/backup=false");
     const annotations = { "k8up.io/backup-restic-args": '["-excludeFile", "/missing"]' };
     for (const name of ["a", "b"]) await space.addClaim(name, {}, { metadata: { annotations } });
+    await space.addClaim("c", {}, { metadata: { annotations: { "k8up.io/backup": "yes" } } });
+    const text = await space.backUp(1);
     // K8up alone would end at the first one.
-    expect(await space.backUp(1)).toMatch(/\/a has no .*\/missing[^]*\/b has no .*\/missing/);
+    expect(text).toMatch(/\/a has no .*\/missing[^]*\/b has no .*\/missing/);
+    expect(text).toMatch(/\/c gets no backups.\n.*"yes"/);
     const { findings } = await space.status();
     expect(findings).toMatch(/^The last backup of raw-disk\/a has failed\./);
     expect(findings).not.toContain("Block");

@@ -23,7 +23,10 @@ const MONITOR = `http://${OPERATOR}:7072`;
 /** Answers with the number of calls of /ping. */
 const MONITOR_PROGRAM = `let calls = 0;
   http
-    .createServer(({ url }, answer) => answer.end(String(url === "/ping" ? ++calls : calls)))
+    .createServer(({ url }, answer) => {
+      if (url === "/ping") calls += 1;
+      answer.end(url === "/ping" ? "OK" : String(calls));
+    })
     .listen(7072, "${OPERATOR}");`;
 const BUCKET = "backups";
 const BUILD_TIMEOUT_MS = 3_600_000;

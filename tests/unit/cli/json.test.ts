@@ -132,6 +132,6 @@ test("claims check", async () => {
   const findings = [{ what: containing("no answer"), remedy: containing("claims check") }];
   expect(await runWithJson("claims", "check")).toEqual({
     code: 5,
-    json: { findings, isUrlCalled: false },
+    json: { findings, isUrlCalled: false, isCallConfirmed: false },
   });
 });

@@ -155,6 +155,7 @@ test.each([
   ["store", undefined, 3, "lost"],
   ["store", undefined, 1, "kept"],
   ["cluster", undefined, 3, "lost"],
+  ["broken", undefined, 3, "lost"],
   ["damaged", "cluster", 1, "lost"],
   ["damaged", undefined, 1, "lost"],
   ["damaged", "claims", 3, "kept"],

@@ -123,6 +123,11 @@ test.each<[string, Case, RegExp]>([
   ],
   ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*claims backup/],
   ["a backup of the future", { snapshots: [snapshot(31), snapshot(-999)] }, /is overdue/],
+  [
+    "an annotation that K8up cannot parse",
+    { annotations: { "k8up.io/backup": "yes" } },
+    /shop\/data gets no backups[^]*"yes"[^]*"true"/,
+  ],
   ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],
   [
     "only backups of other claims and repositories",

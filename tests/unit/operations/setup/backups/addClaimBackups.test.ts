@@ -176,11 +176,14 @@ test("it warns of databases, and of a claim that K8up cannot mount", async () =>
     });
   appendFileSync(
     place("case/tree/prod/apps.yaml"),
-    block("disk") + block("swap", { "k8up.io/backup": "false" }),
+    block("disk") +
+      block("swap", { "k8up.io/backup": "false" }) +
+      block("logs", { "k8up.io/backup": "yes" }),
   );
   const { out } = await add(S3);
   expect(out).toMatch(/database in it can be corrupt[^]*backups\.md#databases/);
   expect(out).toMatch(/warning: shop\/disk makes the backups .*\n.*volumeMode: Block/);
+  expect(out).toMatch(/warning: shop\/logs gets no backups.\n.*"yes"/);
   expect(out).not.toContain("swap");
 });
 
