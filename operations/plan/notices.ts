@@ -1,7 +1,7 @@
 /** Sums up the provider's notices of a run: contract/notices.ts. Pure. */
+import { ownCommand } from "../../contract/commands";
 import { distinctClaimLosses } from "../../contract/deletedClaims";
 import type { ClaimLoss } from "../../contract/deletedClaims";
-import { asUnread } from "../../base/reading";
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
@@ -9,6 +9,7 @@ import type { DataSurvey } from "../../observation/data";
 import { compareUrn } from "../pulumi/urn";
 import { redactTexts } from "../pulumi/values";
 import type { SecretHidingReader } from "../pulumi/values";
+import { CliError, EXIT } from "../terminal/errors";
 
 /** The plan of each resource, and each failure once. */
 export interface RunNotices {
@@ -60,16 +61,23 @@ function planIn({ name, steps, interruption, unread, remark }: ClusterPlan): Clu
   return { name, steps, interruption, unread, remark };
 }
 
-/** What the provider has observed besides its resources. The texts can contain secrets. */
+/**
+ * What the provider has observed besides its resources. The texts can contain secrets. Throws if a
+ * notice cannot be read, because it may be a fault.
+ */
 export function parseObservationNotices(text: string): {
   faults: Notice<"fault">[];
   surveys: DataSurvey[];
 } {
   const notices = readNotices(text);
+  const [unreadable] = notices("unreadable");
+  if (unreadable !== undefined) {
+    throw new CliError(
+      `the run has ended, but its result is not checked: ${unreadable.what} cannot be read`,
+      EXIT.findings,
+      `To check it: ${ownCommand("status")}`,
+    );
+  }
   // The provider of this package has written the surveys.
-  const surveys: DataSurvey[] = notices("survey").map(({ survey }) => survey);
-  const gaps = notices("unreadable").map(({ what }) =>
-    asUnread({ part: "the provider's findings", reason: `${what} cannot be read` }),
-  );
-  return { faults: notices("fault"), surveys: gaps.length > 0 ? [...surveys, { gaps }] : surveys };
+  return { faults: notices("fault"), surveys: notices("survey").map(({ survey }) => survey) };
 }

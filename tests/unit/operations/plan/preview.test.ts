@@ -38,7 +38,7 @@ describe("what is read", () => {
     expect(model.isWhole).toBe(false);
     expect(model.problems[0]?.text).toContain(says);
     expect(hash).toBeUndefined();
-    expect(parseObservationNotices(notices).surveys).toMatchObject([{ gaps: [{ isRead: false }] }]);
+    expect(() => parseObservationNotices(notices)).toThrow("its result is not checked");
   });
 
   test("a secret that equals a kind is hidden, and costs no notice", () => {
