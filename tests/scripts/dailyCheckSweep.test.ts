@@ -9,6 +9,9 @@ import type { Answer, Call } from "./dailyCheck/run";
 import { CheckedSite, PING_URL, TROUBLES, YESTERDAY } from "./dailyCheck/site";
 import type { Trouble } from "./dailyCheck/site";
 
+// Each test runs the check some twenty times.
+jest.setTimeout(900_000);
+
 const sandbox = new CheckSandbox();
 beforeAll(() => sandbox.start());
 afterAll(() => sandbox.stop());
