@@ -126,3 +126,6 @@ export const OWN_FIELD_MANAGER = "pulumi-microvm";
 export const GITEA_CLAIM = "gitea-shared-storage";
 
 export const PULUMI_PACKAGE_NAME = "microvm";
+
+/** The cluster's own services. A plan omits them, so that a short list has the user's apps. */
+export const ADD_ON_NAMESPACES = ["kube-system", "flux-system", "openebs", "rook-ceph"];

@@ -56,7 +56,7 @@ export function selectUnreadyApps(
   const running = new Set(pods.filter((pod) => isConditionTrue(pod, "Ready")).map(ownerTitle));
   const ofOtherOwners = [...groupByOtherOwner(waiting, workloads)].flatMap(([title, own]) => {
     const state = own.length === 1 ? "1 pod is not ready" : `${own.length} pods are not ready`;
-    const isDown = !running.has(title) && !NEVER_DOWN.some((kind) => title.startsWith(kind));
+    const isDown = !running.has(title) && own.some(isAppPod);
     return own.slice(0, 1).map((pod) => ({ title, state, object: pod, pod, isDown }));
   });
   return [...workloads.flatMap((one) => judgeWorkload(one, waiting) ?? []), ...ofOtherOwners];
@@ -117,8 +117,11 @@ function ownerTitle(pod: KubeObject): string {
   return kubeTitle({ ...owner, namespace });
 }
 
-/** Their pods are no app: a task, or a static pod, for which its member has the finding. */
-const NEVER_DOWN = ["Job ", "Node "];
+const restarting = z.object({ restartPolicy: z.literal("Always").default("Always") });
+
+/** A task ends by itself, and for a static pod, its member has the finding. */
+export const isAppPod = (pod: KubeObject): boolean =>
+  restarting.safeParse(pod.spec ?? {}).success && !/^(Job|Node) /.test(ownerTitle(pod));
 
 /** Groups the pods that no workload selects by their owners. */
 export function groupByOtherOwner(

@@ -1,17 +1,12 @@
 /** What `up` and `apply` tell the ending: the effects of their plan, and the next step. */
-import { MASKED_SECRET } from "../../base/secretMask";
-import { parseUrn } from "../../base/urn";
-import type { ChangedObjects } from "../../clients/apps/changed";
 import { ownCommand } from "../../contract/commands";
-import { GITEA_CLAIM } from "../../contract/names";
 import { list } from "../../contract/plural";
 import type { Baseline, OpenSite } from "../ending/baseline";
-import type { PlannedEffects } from "../ending/compare";
 import { openSiteAndEnd } from "../ending/ending";
 import type { Ending } from "../ending/ending";
 import { webCommandsInState } from "../ending/web";
 import { hideSecretsInFindings } from "../plan/build";
-import type { PreviewModel, ResourceChange } from "../plan/model";
+import type { PreviewModel } from "../plan/model";
 import { parseObservationNotices } from "../plan/notices";
 import { isFindingInMessage } from "../plan/report/findings";
 import { machinesWithEffect } from "../plan/report/overview";
@@ -23,6 +18,7 @@ import { cliCommandForStack } from "../terminal/advice";
 import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { listPlannedEffects } from "./effects";
 import type { Reported } from "./preview";
 import { doubtAboutRepository, findRepositoryLack } from "./repository";
 
@@ -52,7 +48,8 @@ export function endUp(terminal: Terminal, up: FinishedUp): Promise<ExitCode> {
       ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
       ...staleKubeconfigLines(model),
     ],
-    ...(isUnchanged ? { survey: observed } : { reported: observed.faults }),
+    reported: observed.faults,
+    ...(isUnchanged && { surveys: observed.surveys }),
     redact: (findings) => hideSecretsInFindings(findings, plan),
     // Without changes, the warnings of the plan stand right above.
     isShown: (one) => isUnchanged && model.warnings.some((shown) => isFindingInMessage(one, shown)),
@@ -91,77 +88,6 @@ async function hasFluxFailed(
   if (areCurrent || suspects.length === 0) return suspects.length > 0;
   const read = await hosts.observeResources(suspects, flags.directory);
   return read.some((one) => (one.faults ?? []).length > 0);
-}
-
-/** Translates a plan for the comparison with the baseline. Pure. */
-export function listPlannedEffects({
-  model,
-  leftOut,
-}: Pick<Reported, "model" | "leftOut">): PlannedEffects {
-  const changed = appsToAwait(model);
-  return {
-    changed: changed.length === 0 ? undefined : changed,
-    mayRemoveApps: model.flux !== undefined || model.changes.some(changesObjects),
-    leavesNodeDown: leftOut.length > 0 || takesNodeAway(model),
-    isClaimChangePlanned: (claim) => plansToChangeClaim(model, claim),
-  };
-}
-
-const takesNodeAway = (model: PreviewModel): boolean =>
-  machinesWithEffect(model, "stop", "remove").length > 0 ||
-  (model.cluster?.steps ?? []).some(({ action }) => ["leave", "remove", "stop"].includes(action));
-
-const isOfKubernetes = ({ urn }: ResourceChange): boolean =>
-  parseUrn(urn).type.startsWith("kubernetes:");
-
-const changesObjects = (change: ResourceChange): boolean =>
-  isOfKubernetes(change) || isResource(change, "Seed", "GitSeed", "FluxHandOver", "K0sCluster");
-
-function appsToAwait(model: PreviewModel): ChangedObjects {
-  if (takesNodeAway(model)) return objectsChangedByFlux(model);
-  // The apps of a cluster or a worker that starts were not ready before.
-  const starts = model.cluster?.steps.some(({ action }) => action === "start") === true;
-  return starts ? "unknown" : objectsChangedByFlux(model);
-}
-
-function plansToChangeClaim(model: PreviewModel, claim: string): boolean {
-  const { flux, changes, claimLosses = [] } = model;
-  if (claimLosses.some(({ name }) => matchesMaskedText(name, claim))) return true;
-  const deletions = (flux?.kustomizations ?? [])
-    .flatMap((one) => one.changes)
-    .filter(({ action }) => action === "delete");
-  const isNamed = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions].some(
-    ({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`),
-  );
-  // The plan lists the removal of an add-on or of a program's object, but not the PVCs inside.
-  const removesObjects = changes.some(
-    (one) => /delete|replace/.test(one.op) && (isOfKubernetes(one) || isResource(one, "Seed")),
-  );
-  const movesGitea =
-    claim.endsWith(`/${GITEA_CLAIM}`) && changes.some((one) => isResource(one, "Seed"));
-  return isNamed || removesObjects || movesGitea;
-}
-
-function matchesMaskedText(masked: string, text: string): boolean {
-  const [start = "", ...rest] = masked.split(MASKED_SECRET);
-  const end = rest.at(-1);
-  return end === undefined ? text === start : text.startsWith(start) && text.endsWith(end);
-}
-
-/** What this run has made Flux change. */
-export function objectsChangedByFlux({
-  flux,
-  changes,
-}: Pick<PreviewModel, "flux" | "changes">): ChangedObjects {
-  if (flux?.isPushed !== true) return [];
-  const hasCommit = changes.some((one) => isResource(one, "GitSeed"));
-  if (hasCommit && flux.unread.length > 0) return "unknown";
-  const titles = flux.kustomizations
-    .filter(({ held }) => held === "")
-    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)]);
-  // The apps are found by their namespaces and Kustomizations, whose names the plan may hide.
-  const places = titles.map((one) => (one.startsWith("Kustomization ") ? one : one.split("/")[0]));
-  return places.some((one) => one?.includes(MASKED_SECRET)) ? "unknown" : titles;
 }
 
 function staleKubeconfigLines({ changes }: PreviewModel): string[] {

@@ -34,9 +34,10 @@ import { askYesNo } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { withObjectAdoption } from "./adoption";
+import { listPlannedEffects } from "./effects";
 import { exitCodeOfFailedPreview, makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
-import { endUp, listPlannedEffects } from "./result";
+import { endUp } from "./result";
 import type { FinishedUp } from "./result";
 
 interface RunFlags extends EngineTarget {

@@ -8,6 +8,7 @@ import { isOfChangedApp } from "../../clients/apps/changed";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import type { UnreadyApp } from "../../clients/apps/unready";
 import { ownCommand } from "../../contract/commands";
+import { ADD_ON_NAMESPACES } from "../../contract/names";
 import { asFault } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import type { ClusterSnapshot, VolumeIdentity } from "./snapshot";
@@ -20,8 +21,8 @@ export interface PlannedEffects {
   changed?: ChangedObjects | undefined;
   /** It changes objects of the cluster, so an app may be gone. */
   mayRemoveApps?: boolean;
-  /** A node stays down on purpose, so an app may lack pods. */
-  leavesNodeDown?: boolean;
+  /** Present if a node stays down or leaves: the apps that stop with it, as NAMESPACE/NAME. */
+  downWithNode?: readonly string[] | undefined;
   /** Each app must be ready, also one that was not before. */
   requiresAllApps?: boolean;
   /** Whether the plan has said this of the PVC NAMESPACE/NAME. */
@@ -50,11 +51,13 @@ export function compareApps(
   after: ClusterSnapshot,
   planned: PlannedEffects,
 ): JudgedApp[] {
-  const { changed = [], leavesNodeDown = false, requiresAllApps = false } = planned;
-  const judge = ({ title, object }: UnreadyApp): JudgedApp["duty"] => {
-    const isCompared = before !== undefined && !leavesNodeDown;
-    if (requiresAllApps || (isCompared && before.ready.has(title))) return "required";
-    const isNew = isCompared && !before.unready.some((one) => one.title === title);
+  const { changed = [], downWithNode, requiresAllApps = false } = planned;
+  const judge = (app: UnreadyApp): JudgedApp["duty"] => {
+    const { title, object } = app;
+    if (requiresAllApps) return "required";
+    if (before?.ready.has(title))
+      return downWithNode ? judgeWithoutNode(app, downWithNode) : "required";
+    const isNew = before !== undefined && !before.unready.some((one) => one.title === title);
     return isNew || isOfChangedApp(changed, object) ? "awaited" : "known";
   };
   const gone = [...(before?.ready ?? [])]
@@ -63,6 +66,14 @@ export function compareApps(
     .filter(([, object]) => planned.mayRemoveApps !== true && !isManagedWorkload(object))
     .map(([title, object]) => ({ title, object, state: "it has no pods any more", isDown: true }));
   return [...after.unready, ...gone].map((app) => ({ ...app, duty: judge(app) }));
+}
+
+/** The plan names the apps that stop with a node, but neither add-ons nor further replicas. */
+function judgeWithoutNode(app: UnreadyApp, stopped: readonly string[]): JudgedApp["duty"] {
+  const { title, object, isDown } = app;
+  const isNamed = stopped.some((name) => title.endsWith(` ${name}`));
+  if (isNamed || object.kind === "DaemonSet" || isManagedWorkload(object)) return "known";
+  return isDown && !ADD_ON_NAMESPACES.includes(object.metadata.namespace) ? "required" : "awaited";
 }
 
 /** An operator such as Rook makes and removes its workloads as nodes come and go. */

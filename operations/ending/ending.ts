@@ -3,6 +3,7 @@
  * change, and passes it here after its last one. It has no green line of its own.
  */
 import { takeReading } from "../../base/reading";
+import { selectResources } from "../pulumi/resources";
 import { readRecordedState, readStackState } from "../stack/state";
 import { observeAfterRun, tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
@@ -15,10 +16,11 @@ import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { withOpenSite } from "./baseline";
+import { hasRunningCluster, withOpenSite } from "./baseline";
 import type { OpenSite, SiteToOpen } from "./baseline";
 import { EMPTY_INSPECTION, asUnchecked, inspectApps, looksAtApps } from "./inspection";
 import type { AppCheck, Inspection } from "./inspection";
+import { findMembersDown } from "./members";
 import { formatEndingVerdict } from "./verdict";
 import type { EndingWords } from "./verdict";
 import { webCommandsInState } from "./web";
@@ -33,10 +35,10 @@ export interface Ending extends AppCheck {
   findings?: readonly StackFinding[];
   /** Lines that belong to each result. */
   details?: readonly string[];
-  /** The faults that resources have reported. The ending reads these resources again. */
+  /** The faults that resources have reported. After a change, these resources are read again. */
   reported?: RunObservations["faults"];
-  /** A survey that still holds, because nothing has changed. It saves the logins. */
-  survey?: RunObservations;
+  /** The surveys of a preview, which still hold if nothing has changed. They save the logins. */
+  surveys?: RunObservations["surveys"];
   /** Prepares the findings for the screen, for example by hiding secrets. */
   redact?: (findings: StackFinding[]) => StackFinding[];
   /** Whether the plan on the screen has this finding already. */
@@ -45,21 +47,44 @@ export interface Ending extends AppCheck {
 
 /** Checks the site, prints the result, and returns the exit code. */
 export async function endCommand(site: OpenSite, ending: Ending): Promise<ExitCode> {
-  const { terminal, flags, state, hosts } = site;
   // Another run need not wait for these apps.
-  await hosts.pool.clusterLock.release();
-  const apps = await inspectApps(site, ending);
-  const survey =
-    ending.survey ??
-    (await terminal.during("looking at the data", () =>
-      observeAfterRun(hosts, state, flags, ending.reported ?? []),
-    ));
-  const ofSite = listStackFindings(tabulateRun(survey, state, flags), Date.now());
-  // The survey of a preview has the apps too, but a look at them is newer.
+  await site.hosts.pool.clusterLock.release();
+  const { surveys, reported: faults = [], planned } = ending;
+  const known = surveys && coversSite(surveys, site) ? { surveys, faults } : undefined;
+  // Without a survey, only a look at the apps can tell of them.
+  const check = known
+    ? ending
+    : { ...ending, planned: { ...planned, changed: planned?.changed ?? [] } };
+  const apps = await inspectApps(site, check);
+  const ofSite = known
+    ? judgeSurvey(site, known)
+    : await site.terminal.during("looking at the data", () => surveyAgain(site, faults));
   const isNews = ({ severity, topic }: StackFinding): boolean =>
-    topic === "app" ? !looksAtApps(site, ending) : severity !== "note";
+    topic === "app" ? !looksAtApps(site, check) : severity !== "note";
   const others = [...ofSite.filter(isNews), ...apps.others];
   return printEnding(site, ending, { ...apps, others });
+}
+
+/** A preview with --refresh=false or --target has not surveyed each host and the cluster. */
+function coversSite(surveys: RunObservations["surveys"], site: OpenSite): boolean {
+  const hosts = selectResources(site.state.resources, "Hypervisor").filter(
+    ({ inputs: { host = "" } }) => site.hosts.pool.closed(host) === undefined,
+  );
+  return surveys.length >= hosts.length + Number(hasRunningCluster(site));
+}
+
+const judgeSurvey = ({ state, flags }: OpenSite, survey: RunObservations): StackFinding[] =>
+  listStackFindings(tabulateRun(survey, state, flags), Date.now());
+
+async function surveyAgain(
+  site: OpenSite,
+  faults: RunObservations["faults"],
+): Promise<StackFinding[]> {
+  const [ofMembers, survey] = await Promise.all([
+    findMembersDown(site),
+    observeAfterRun(site.hosts, site.state, site.flags, faults),
+  ]);
+  return [...ofMembers, ...judgeSurvey(site, survey)];
 }
 
 /** The same for a command that has no connections. `complete` can use them, and adds its part. */

@@ -1,6 +1,7 @@
 /** Reads the apps and the PVCs of a cluster, so that a command can compare before and after. */
 import {
   groupByOtherOwner,
+  isAppPod,
   listAllPods,
   listAllWorkloads,
   selectUnreadyApps,
@@ -18,8 +19,8 @@ import {
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../contract/claimBackups";
 
-/** The pods of these owners end by themselves, or with their node. */
-const PASSING_OWNER = /^(Job|Pod|Node|ReplicaSet) /;
+/** Nothing replaces a pod without a controller, and its plan has said so. */
+const BARE_POD = /^Pod /;
 
 export interface VolumeIdentity {
   name: string;
@@ -60,9 +61,9 @@ type Lists = [KubeObject[], KubeObject[], KubePvc[], PersistentVolume[]];
 export function buildSnapshot([workloads, pods, claims, volumes]: Lists): ClusterSnapshot {
   const unready = selectUnreadyApps(workloads, pods);
   const ready = new Map(workloads.map((one) => [workloadTitle(one), one]));
-  const serving = pods.filter((pod) => isConditionTrue(pod, "Ready"));
+  const serving = pods.filter((pod) => isConditionTrue(pod, "Ready") && isAppPod(pod));
   for (const [title, [pod]] of groupByOtherOwner(serving, workloads)) {
-    if (pod !== undefined && !PASSING_OWNER.test(title)) ready.set(title, pod);
+    if (pod !== undefined && !BARE_POD.test(title)) ready.set(title, pod);
   }
   for (const { title } of unready) ready.delete(title);
 

@@ -5,6 +5,7 @@ import { parsePod } from "../../clients/kube/objects";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { getOrCreate } from "../../contract/collections";
+import { ADD_ON_NAMESPACES } from "../../contract/names";
 import type { ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
 import type { ClusterConfig } from "../../contract/resources/config";
@@ -20,9 +21,6 @@ export interface PodPlacement {
   /** By the name of the node. */
   nodes: ReadonlyMap<string, KubeNode>;
 }
-
-/** The cluster's own services. They would push the user's apps out of a short list. */
-const ADD_ON_NAMESPACES = ["kube-system", "flux-system", "openebs", "rook-ceph"];
 
 const REASONS: Readonly<Record<PlacementObstacle | "no node", string>> = {
   "no node": "no other worker",

@@ -1,6 +1,6 @@
 /** `up` says "deployed", and prints the command for an app, only if that is true. */
 import { writeFileSync } from "node:fs";
-import { listPlannedEffects, objectsChangedByFlux } from "../../../../operations/deploy/result";
+import { listPlannedEffects, objectsChangedByFlux } from "../../../../operations/deploy/effects";
 import { awaitServiceAddresses } from "../../../../operations/ending/addresses";
 import { asFault } from "../../../../operations/status/findings/finding";
 import * as repository from "../../../../operations/deploy/repository";
@@ -35,31 +35,45 @@ test("the changed apps follow from the plan of the push, or are unknown if it ha
 });
 
 describe("the effects of a plan", () => {
-  const effectsOf = (model: object, leftOut: string[] = []) =>
-    listPlannedEffects({ model: { machines: [], changes: [], ...model }, leftOut });
+  const effectsOf = (model: object, ...events: object[]) =>
+    listPlannedEffects({
+      model: { machines: [], changes: [], ...model },
+      events: logOf(...events),
+    });
   const flux = { isPushed: true, losses: [], unread: [], kustomizations: [] };
-  const changing = (op: string, urn: string) => ({ changes: [{ op, urn }] });
+  const stoppedApps = [{ name: "shop/web" }];
 
   test.each([
-    [{ machines: [{ effect: "restart" }] }, [], false],
-    [{ machines: [{ effect: "stop" }] }, [], true],
-    [{ cluster: { steps: [{ action: "leave" }] } }, [], true],
-    [{}, ["hv2"], true],
-  ])("%j without %j leave a node down: %s", (model, leftOut, expected) => {
-    expect(effectsOf(model, leftOut).leavesNodeDown).toBe(expected);
+    [{ machines: [{ effect: "restart" }] }, undefined],
+    [{ machines: [{ effect: "stop" }] }, ["shop/web"]],
+    [{ cluster: { steps: [{ action: "leave" }] } }, ["shop/web"]],
+  ])("%j leave these apps down: %j", (model, expected) => {
+    expect(effectsOf({ ...model, stoppedApps }).downWithNode).toEqual(expected);
   });
 
   test.each([
     [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data" }] } }, true],
-    [{ claimLosses: [{ name: "shop/data" }] }, true],
     [{ flux: { ...flux, released: [{ object: "PersistentVolumeClaim [secret]/data" }] } }, true],
     [{ flux: { ...flux, losses: [{ object: "PersistentVolumeClaim shop/data-2" }] } }, false],
     [{ claimLosses: [{ name: "shop/data" }] }, true],
-    [changing("delete", urnOf("Seed", "rook")), true],
-    [changing("update", urnOf("Seed", "gitea")), false],
-    [changing("update", urnOf("K0sNode", "kw2")), false],
+    [{ changes: [{ op: "update", urn: urnOf("Seed", "gitea") }] }, false],
   ])("%j let shop/data lose its volume: %s", (model, expected) => {
     expect(effectsOf(model).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
+  });
+
+  const named = (name: string) => ({ metadata: { name, namespace: "shop" } });
+  test.each([
+    ["delete", "microvm:index:Seed", { namespace: "shop" }, true],
+    ["update", "microvm:index:Seed", { namespace: "shop" }, false],
+    ["delete", "microvm:index:Seed", { namespace: "rook-ceph" }, false],
+    ["delete", "kubernetes:core/v1:Namespace", { metadata: { name: "shop" } }, true],
+    ["replace", "kubernetes:core/v1:PersistentVolumeClaim", named("data"), true],
+    ["delete", "kubernetes:core/v1:PersistentVolumeClaim", named("other"), false],
+    ["delete", "kubernetes:core/v1:Secret", named("data"), false],
+  ])("%s %s %j lets shop/data go: %s", (op, type, inputs, expected) => {
+    const urn = `urn:pulumi:prod::site::${type}::a`;
+    const event = { resourcePreEvent: { metadata: { op, urn, old: { urn, inputs } } } };
+    expect(effectsOf({}, event).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
   });
 });
 

@@ -52,11 +52,14 @@ describe("an app that was ready", () => {
     expect([code, last]).toEqual([0, "GREEN kw2 runs again."]);
   });
 
-  test("may stay down with a node that the plan stops, but that is not green", async () => {
-    const planned = { leavesNodeDown: true };
-    const { code, last } = await site.around(() => site.list(DEPLOYMENTS, refused), { planned });
-    expect(last).toContain("Not ready: Deployment shop/web.");
-    expect([code, looks()]).toEqual([0, 1]);
+  test.each([
+    ["the plan names it", ["shop/web"], refused, 0],
+    ["the plan does not name it", ["shop/other"], refused, 5],
+    ["it has a replica left", [], { ...WEB_APP, spec: { ...WEB_APP.spec, replicas: 2 } }, 0],
+  ])("is not green after the stop of a node if %s", async (_, downWithNode, after, expected) => {
+    const planned = { downWithNode };
+    const { code, last } = await site.around(() => site.list(DEPLOYMENTS, after), { planned });
+    expect([code, last]).toEqual([expected, expect.stringContaining(": Deployment shop/web.")]);
   });
 
   test.each([
@@ -67,11 +70,11 @@ describe("an app that was ready", () => {
   });
 
   test.each([
-    ["Cluster", 5],
-    ["Job", 0],
-  ])("as the pod of a %s, which has no successor, gives %i", async (kind, expected) => {
+    ["Cluster", "Always", 5],
+    ["Challenge", "OnFailure", 0],
+  ])("as the pod of a %s (%s), without a successor, gives %i", async (kind, policy, expected) => {
     const ownerReferences = [{ kind, name: "db", controller: true }];
-    site.list(PODS, pod("db", READY, {}, { ownerReferences }));
+    site.list(PODS, pod("db", READY, { restartPolicy: policy }, { ownerReferences }));
     expect((await site.around(() => site.list(PODS))).code).toBe(expected);
   });
 
@@ -141,6 +144,21 @@ describe("a PVC", () => {
     site.list(CLAIMS, claimOn("pvc-1", { ownerReferences: [{ kind: "Pod", controller: true }] }));
     expect((await site.around(() => site.list(CLAIMS))).last).toMatch(/^GREEN/);
   });
+});
+
+test.each([
+  [{}, /1 fault: kc1\./],
+  [{ isStopped: true }, /^GREEN/],
+  [{ drainedHost: "hv1" }, /^GREEN/],
+])("a controller that is down stops no app, but counts: %j", async (more, says) => {
+  const stop = () => site.members.mockResolvedValue([{ name: "kc1", isHealthy: false, ...more }]);
+  expect((await site.around(stop)).last).toMatch(says);
+});
+
+test("an unchanged site is read if its preview has taken no survey", async () => {
+  site.list(DEPLOYMENTS, workload("web"));
+  const { last } = await site.around(nothing, { before: "unchanged", surveys: [] });
+  expect(last).toContain("Not ready: Deployment shop/web.");
 });
 
 describe("a failed read", () => {
