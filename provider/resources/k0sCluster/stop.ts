@@ -187,7 +187,10 @@ async function checkEndingPods(
   if (workers.length === 0) return;
   const who = list(nameList(workers));
   const what = "whether a PVC is being deleted, and goes with its pod";
-  if (apiReady(view) === undefined) return warnOfSkippedCheck(context, who, what);
+  if (apiReady(view) === undefined) {
+    warnOfSkippedCheck(context, who, what);
+    return;
+  }
   await ifClusterAnswers(context, who, what, async (call) => {
     const { nodes } = await context.pool.cluster().observe(call);
     await check(call, { nodes: workers.flatMap(({ hostName }) => nodes.get(hostName) ?? []) });

@@ -47,7 +47,8 @@ export async function reportEndingPods(
     if (refusals.length > 0) throw replacementRefusal(who, refusals);
   };
   // A failed read of one must not hide what the other finds.
-  const [obstacles, losses] = [reportObstacles(), reportLosses()];
+  const obstacles = reportObstacles();
+  const losses = reportLosses();
   await Promise.allSettled([obstacles, losses]);
   await obstacles;
   await losses;

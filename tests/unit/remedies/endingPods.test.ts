@@ -39,7 +39,7 @@ async function siteWithApp(site: Site) {
     operator,
     admission: jest.spyOn(kube, "askForReplacement").mockResolvedValue({ verdict: "admitted" }),
     deleted: jest.spyOn(kube, "listDeletedClaims").mockResolvedValue([]),
-    expectUntouched(): void {
+    expectUntouched: (): void => {
       expect(evict).not.toHaveBeenCalled();
       expect(boots).not.toHaveBeenCalledWith("kw1");
       expect(operator.machines.vm("kw1").booted).toBeDefined();
