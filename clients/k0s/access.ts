@@ -8,12 +8,14 @@ import { isController } from "../../contract/names";
 import { callFromWait } from "../host/operation";
 import type { Call } from "../host/operation";
 import type { ClosedHostReason } from "../../base/configSchema";
+import type { Reading } from "../../base/reading";
 import { SharedTask } from "../../base/shared";
 import { NoAnswerCache } from "../../base/silences";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { vmHostName } from "../../base/clusterConfig";
 import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
+import { readEtcdAlarms } from "./etcdAlarms";
 import { findApiIdentity, findLiveController } from "./identity";
 import type { FoundApiIdentity, ClusterNameAndCa } from "./identity";
 import type { K0sGuestApi } from "./k0sGuest";
@@ -169,6 +171,12 @@ export class ClusterClient {
     const others = this.controllers().filter(([name]) => name !== except);
     const guests = others.map(([name, member]) => this.guest(name, member));
     return findLiveController(call, this.known(), guests);
+  }
+
+  /** The alarms of etcd, from the first controller that knows them. `isAnew`: probe again. */
+  etcdAlarms(call: Call, isAnew = false): Promise<Reading<readonly string[]>> {
+    const controllers = this.controllers().map(([name, member]) => this.guest(name, member));
+    return readEtcdAlarms(call, { controllers, caFingerprint: this.caFingerprint, isAnew });
   }
 
   close(): void {

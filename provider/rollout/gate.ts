@@ -30,6 +30,7 @@ export type MemberAccess = Pick<
   | "observeAgain"
   | "members"
   | "survivor"
+  | "etcdAlarms"
   | "forget"
   | "imagePulls"
 >;

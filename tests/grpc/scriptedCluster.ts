@@ -14,6 +14,7 @@ import { identity, startApiServer } from "../unit/clients/kube/apiServer";
 import type { Answer, ApiServer, Request } from "../unit/clients/kube/apiServer";
 import { Machines, parametersIn } from "../k0s/machines";
 import type { System } from "../k0s/machines";
+import { statusOf } from "../k0s/objects";
 import { storePath } from "./inputs";
 import { urn } from "./providerProcess";
 import { MACHINE_ID, startScriptedHost } from "./scriptedHost";
@@ -181,8 +182,10 @@ export class ScriptedCluster {
     const { api } = this.machines;
     if (!api.answersAt(address)) return [503, "etcd has no quorum"];
     if (request.path === "/metrics") return [200, METRICS];
+    if (request.path === "/readyz") return [200, "ok"];
     const cordon = /"unschedulable":(true|false)/.exec(request.body)?.[1];
     if (cordon !== undefined) this.events.push(cordon === "true" ? "cordon" : "uncordon");
-    return [200, JSON.stringify(api.answer(address, request))];
+    const answer = api.answer(address, request);
+    return [statusOf(answer), JSON.stringify(answer)];
   }
 }

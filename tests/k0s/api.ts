@@ -5,6 +5,7 @@ import { ProviderError } from "../../base/errors";
 import { quorumSize } from "../../clients/k0s/members";
 import type { KubeApiRequest } from "../../clients/kube/connection";
 import type { System } from "./machines";
+import { Objects, refusal } from "./objects";
 
 interface Guests {
   system(name: string): System | undefined;
@@ -34,7 +35,7 @@ export class Api {
   readonly nodes = new Map<string, { address: string; version: string; patched?: unknown }>();
   /** Nodes with the condition DiskPressure. */
   readonly pressed = new Set<string>();
-  readonly persistentVolumes: object[] = [];
+  readonly objects = new Objects((except) => [...this.nodes.keys()].find((one) => one !== except));
   /** No API answers until an operation has waited for it. */
   isStarting = false;
   private count = 0;
@@ -83,15 +84,18 @@ export class Api {
   /** The body of the answer. */
   answer(address: string, { method, path, body }: Request): unknown {
     if (!this.answersAt(address)) throw new ProviderError("unreachable", "connection refused");
-    if (path.includes("/persistentvolumes")) return { items: this.persistentVolumes, metadata: {} };
+    if (path === "/readyz") return "ok";
     const [, kind, name = ""] = /\/(nodes|etcdmembers|leases)(?:\/([^/?]+))?/.exec(path) ?? [];
+    if (kind === undefined || (kind === "leases" && name === "")) {
+      return this.objects.answer(method, path, body);
+    }
     if (kind === "leases") return { metadata: { name }, spec: { renewTime: `${this.count++}` } };
-    if (method === "GET") {
+    if (method === "GET" && name === "") {
       const nodes = [...this.nodes.keys()].map((one) => this.node(one));
-      const items = { nodes, etcdmembers: this.members() }[kind ?? ""] ?? [];
-      return { items, metadata: {} };
+      return { items: kind === "nodes" ? nodes : this.members(), metadata: {} };
     }
     const node = this.nodes.get(name);
+    if (method === "GET") return node === undefined ? refusal(404, "NotFound") : this.node(name);
     if (kind === "etcdmembers" && body?.includes('"leave":true')) this.etcd.delete(name);
     if (kind !== "nodes" || node === undefined) return { metadata: { name } };
     if (method === "DELETE") return this.nodes.delete(name);

@@ -82,6 +82,8 @@ const [OWN, WITH_BALANCER] = [certificate("server"), certificate("elsewhere")];
 /** In base64. */
 export const FOREIGN_CA = certificate("foreign");
 
+export const backupName = (index: number): string => `2100010${index}T000000Z.tar.gz.age`;
+
 export class Machines {
   /** The directory of a local volume -> the VM that has it. */
   readonly directories = new Map<string, string>();
@@ -193,9 +195,11 @@ export class Machines {
         return [`token\t${dummyJoinToken(role === "worker" ? role : "controller")}`];
       case "k0s-peers":
         return [`peers\t${JSON.stringify(peers)}`];
+      case "backup-digest":
+        return [`sha256\t${"0".repeat(64)}`];
       case "backup-list":
         return this.backups.flatMap((host, index) =>
-          host === name ? `backup\t2100010${index}T000000Z.tar.gz.age\t1\tkept` : [],
+          host === name ? `backup\t${backupName(index)}\t1\tkept` : [],
         );
       default:
         return [];
@@ -223,6 +227,7 @@ export class Machines {
     return [
       `image\t${image}\t${100 * 512}\t${used?.[0] ?? 0}`,
       `content\t${image}\text4\tvar`,
+      `image-space\t${image}\t1024\t${1024 ** 3}\t/`,
       "blkid\tlooked",
       ...(used === undefined ? [] : [`record\tvolumes\t${vm}.var\t${record}`]),
     ];
@@ -313,11 +318,14 @@ export class Machines {
       ...(hasData &&
         isController(k0s.role) &&
         !lacksIdentity && { identity: base64(identity.cert) }),
-      disk: used && [...used.flatMap((share) => [share, 100 - share]), "/var"].join("\t"),
+      disk: [...(used ?? [1, 1]).flatMap((share) => [share, 100 - share]), "/var"].join("\t"),
       ...(isRestored && { restored: "yes" }),
       ...(answers && {
         api: "yes",
-        alarms: JSON.stringify({ alarms: [...this.alarms].map((alarm) => ({ alarm })) }),
+        alarms: JSON.stringify({
+          header: {},
+          alarms: [...this.alarms].map((alarm) => ({ alarm })),
+        }),
         members: JSON.stringify({ members: this.api.peers() }),
         "api-certificate": k0s.names.includes(BALANCER) ? WITH_BALANCER : OWN,
       }),

@@ -216,6 +216,7 @@ export function installK0s(box: Sandbox, role: "controller" | "worker" = "contro
   for (const kind of ["pv", "pvc"]) box.write(`k0s/${kind}`, "");
   box.write("k0s/server", SERVER);
   box.write("k0s/client", CLIENT);
+  box.write("k0s/alarms", '{"header":{}}');
   box.write("k0s/members", '{"members":{"kc1":"https://192.0.2.21:2380"}}\n');
   const words = [box.path("condition"), box.path("data"), role, box.path("k0stoken"), "production"];
   box.write(

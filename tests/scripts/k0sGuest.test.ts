@@ -113,7 +113,7 @@ describe("the facts", () => {
       version: undefined,
       isApiReady: false,
       etcdMembers: undefined,
-      etcdAlarms: [],
+      etcdAlarms: expect.objectContaining({ isRead: false }),
     });
   });
 
@@ -133,7 +133,6 @@ describe("the facts", () => {
       version: "v1.36.3+k0s.2",
       isApiReady: true,
       etcdMembers: { kc1: "https://192.0.2.21:2380" },
-      etcdAlarms: [],
     });
   });
 
@@ -186,9 +185,12 @@ describe("the facts", () => {
     installK0s(box);
     expect(found()).toMatchObject({ code: 0 });
     box.write("k0s/alarms", '{"header":{},"alarms":[{"memberID":"1","alarm":"NOSPACE"}]}');
-    expect(facts()?.etcdAlarms).toEqual(["NOSPACE"]);
+    expect(facts()?.etcdAlarms).toEqual({ isRead: true, value: ["NOSPACE"] });
     box.write("k0s/alarms", '{"header":{}}');
-    expect(facts()?.etcdAlarms).toEqual([]);
+    expect(facts()?.etcdAlarms).toEqual({ isRead: true, value: [] });
+    box.stub("curl", "exit 28");
+    const reason = "its etcd does not answer (curl ended with code 28)";
+    expect(facts()?.etcdAlarms).toMatchObject({ isRead: false, reason });
   });
 
   test("a status that blocks is given up, and hides no other fact", () => {

@@ -1,6 +1,8 @@
 /** Parses the facts of k0s in a guest, which scripts/guests/k0s-probe.sh prints. Pure. */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
+import { asRead } from "../../../base/reading";
+import type { Reading } from "../../../base/reading";
 import { unlessThrown } from "../../../contract/errors";
 import { fromJson } from "../../../contract/json";
 
@@ -53,11 +55,13 @@ export interface K0sFacts {
    * Alarms of all members: `NOSPACE`, `CORRUPT`, or one of a later version. `UNKNOWN` if the name
    * is not a valid word.
    */
-  etcdAlarms: readonly string[];
+  etcdAlarms: Reading<readonly string[]>;
   /** Its etcd crashes at each start, because its data is older than what it has confirmed. */
   isEtcdOutdated?: true;
   /** What the file systems of k0s run out of. Absent: nothing. */
   shortages?: readonly DiskShortage[];
+  /** It has data, but df has not measured its file systems. */
+  areDisksUnread?: true;
 }
 
 export interface CertificateValidity {
@@ -87,8 +91,13 @@ const alarmName = z
   .string()
   .regex(/^[A-Z_]{1,20}$/)
   .catch("UNKNOWN");
-/** etcd leaves out the list if there are no alarms. */
-const alarmList = z.object({ alarms: z.array(z.object({ alarm: alarmName })).default([]) });
+/** etcd leaves out the list if there are no alarms. The header tells that from other JSON. */
+const alarmList = z.object({
+  header: z.object({}),
+  alarms: z.array(z.object({ alarm: alarmName })).default([]),
+});
+
+export const ETCD_ALARMS = "the alarms of etcd";
 
 /** Parses the probe's `k0s` lines, without that word. Undefined if the guest has no unit k0s. */
 export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts | undefined {
@@ -96,13 +105,21 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
   const field = (key: string): string | undefined => fields.get(key);
   const cluster = field("cluster");
   if (cluster === undefined) return undefined;
-  const renewed = [field("api-certificate"), field("etcd-certificate")];
-  const shortages = shortagesOf(lines.filter(([key]) => key === "disk"));
+  const ca = parseCertificate(field("ca"));
+  const caValidity = validityOf(ca);
+  const apiCertificate = parseCertificate(field("api-certificate"));
+  const renewed = [validityOf(apiCertificate), certValidity(field("etcd-certificate"))].filter(
+    (one) => one !== undefined,
+  );
+  // The heading of df has no numbers.
+  const disks = lines.filter(([key, used = ""]) => key === "disk" && /^\d+$/.test(used));
+  const shortages = shortagesOf(disks);
+  const hasData = field("data") === "yes";
   return {
     role: field("role") === "controller" ? "controller" : "worker",
     cluster,
     unit: field("unit") ?? "unknown",
-    hasData: field("data") === "yes",
+    hasData,
     token: tokenKind(field("token")),
     mark: field("mark"),
     stopped: field("stopped"),
@@ -111,23 +128,37 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     record: field("record"),
     taints: field("taints"),
     labels: field("labels"),
-    caFingerprint: parseCertificate(field("ca"))?.fingerprint256,
-    caExpires: expiryOf(field("ca")),
-    caBegins: certValidity(field("ca"))?.begins,
+    caFingerprint: ca?.fingerprint256,
+    caExpires: caValidity?.expires,
+    caBegins: caValidity?.begins,
     identity: certValidity(field("identity")),
-    apiCertificate: parseCertificate(field("api-certificate")),
+    apiCertificate,
     certificatesExpire: firstOf(renewed),
     certificatesBegin: lastBeginOf(renewed),
-    version: field("version"),
+    version: /^v\d+\.\d+\.\d.*/.exec(field("version") ?? "")?.[0],
     isApiReady: field("api") === "yes",
     etcdMembers: fromJson(memberList, field("members"))?.members,
-    etcdAlarms: (fromJson(alarmList, field("alarms"))?.alarms ?? []).map(({ alarm }) => alarm),
+    etcdAlarms: parseAlarms(field("alarms"), field("alarms-failure")),
     ...(field("etcd-outdated") === "yes" && { isEtcdOutdated: true }),
     ...(shortages.length > 0 && { shortages }),
+    ...(hasData && disks.length === 0 && { areDisksUnread: true }),
   };
 }
 
-/** The heading of df, and a file system without a limit of inodes, have no share. */
+/** `curlCode`: the exit code of a query that has failed. */
+function parseAlarms(
+  json: string | undefined,
+  curlCode: string | undefined,
+): K0sFacts["etcdAlarms"] {
+  const alarms = fromJson(alarmList, json)?.alarms;
+  if (alarms !== undefined) return asRead(alarms.map(({ alarm }) => alarm));
+  const ofCurl = curlCode === undefined ? "" : ` (curl ended with code ${curlCode})`;
+  const reason =
+    json === undefined ? `its etcd does not answer${ofCurl}` : "its etcd's answer cannot be read";
+  return { isRead: false, part: ETCD_ALARMS, reason };
+}
+
+/** A file system without a limit of inodes has no share. */
 function shortagesOf(lines: readonly (readonly string[])[]): DiskShortage[] {
   const disks = new Map(lines.map((line) => [line[5] ?? "", line.slice(1).map(Number)]));
   return [...disks].flatMap(([mountPoint, [used, left, inodesUsed, inodesLeft]]) => {
@@ -145,14 +176,14 @@ export function parseEtcdPeers(json: string | undefined): K0sFacts["etcdMembers"
   return peers && Object.fromEntries(peers.flatMap((one) => one.peerURLs).map((url) => [url, url]));
 }
 
-function firstOf(certificates: readonly (string | undefined)[]): Date | undefined {
-  const ends = certificates.flatMap((one) => expiryOf(one)?.getTime() ?? []);
+function firstOf(certificates: readonly CertificateValidity[]): Date | undefined {
+  const ends = certificates.map(({ expires }) => expires.getTime());
   return ends.length === 0 ? undefined : new Date(Math.min(...ends));
 }
 
-function lastBeginOf(certificates: readonly (string | undefined)[]): Date | undefined {
-  const begins = certificates.flatMap((one) => certValidity(one)?.begins?.getTime() ?? []);
-  return begins.length === 0 ? undefined : new Date(Math.max(...begins));
+function lastBeginOf(certificates: readonly CertificateValidity[]): Date | undefined {
+  const starts = certificates.flatMap(({ begins }) => begins?.getTime() ?? []);
+  return starts.length === 0 ? undefined : new Date(Math.max(...starts));
 }
 
 function tokenKind(text: string | undefined): K0sFacts["token"] {
@@ -165,14 +196,16 @@ export function parseCertificate(base64: string | undefined): X509Certificate | 
   return unlessThrown(() => new X509Certificate(Buffer.from(base64, "base64")));
 }
 
-/** When the certificate is valid. Parses texts, because only Node 22.10 and newer have dates. */
+/** When a PEM certificate in base64 is valid. */
 export function certValidity(base64: string | undefined): CertificateValidity | undefined {
-  const certificate = parseCertificate(base64);
+  return validityOf(parseCertificate(base64));
+}
+
+/** Parses texts, because only Node 22.10 and newer have dates. */
+function validityOf(certificate: X509Certificate | undefined): CertificateValidity | undefined {
   if (certificate === undefined) return undefined;
   return { begins: new Date(certificate.validFrom), expires: new Date(certificate.validTo) };
 }
-
-const expiryOf = (base64: string | undefined): Date | undefined => certValidity(base64)?.expires;
 
 /** Clocks may differ a little, and a wait of this length is no fault. */
 const TOLERANCE_MS = 60_000;

@@ -3,8 +3,11 @@
  * in to all of them. Images are sparse, so the hypervisor shows which guests can be affected.
  */
 import type { Inputs } from "../../../contract/resources/k0sCluster";
+import { ownCommand } from "../../../contract/commands";
 import { isController } from "../../../contract/names";
+import { errorText } from "../../../base/errors";
 import { parseRecord } from "../../../base/record";
+import { nameList } from "../../../clients/k0s/members";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Context } from "../../lifecycle/resource";
 import { describeFullDisks, fullDiskRemedy } from "../member/disks";
@@ -35,14 +38,14 @@ export async function readMembersLowOnDisk(
   const open = Object.entries(members).filter(([, { host }]) => pool.closed(host) === undefined);
   const shareOf = async (name: string, host: string): Promise<number> =>
     writtenShare(await pool.get(host).read(context), name);
-  const all = await Promise.all(
-    // Other resources report a hypervisor that cannot be read.
-    open.map(async ([name, member]) => ({
-      name,
-      member,
-      share: await shareOf(name, member.host).catch(() => 0),
-    })),
+  const shares = open.map(([name, member]) =>
+    shareOf(name, member.host).then(
+      (share) => [{ name, member, share }],
+      // Other resources report a hypervisor that cannot be read.
+      () => [],
+    ),
   );
+  const all = (await Promise.all(shares)).flat();
   const filled = all
     .filter(({ share }) => share >= SUSPECT_SHARE)
     .sort((a, b) => b.share - a.share);
@@ -69,5 +72,25 @@ export function fullDiskWarnings(
     if (what === "") return [];
     const effect = isController(role) ? "etcd and the API stop" : "the kubelet evicts pods";
     return `${name}: ${what}. Without room, ${effect}.\n  ${fullDiskRemedy({ name, host }, k0s)}`;
+  });
+}
+
+/**
+ * One warning for each suspect that works, and whose disks were not measured. A member that is down
+ * has a finding of its own. Pure.
+ */
+export function unreadDiskWarnings(
+  { workers = [] }: ClusterView,
+  suspects: readonly ControllerState[],
+): string[] {
+  const working = nameList(workers.filter(({ isHealthy }) => isHealthy));
+  return suspects.flatMap(({ name, k0s, absence, error }) => {
+    const isSilent = absence === "silent";
+    if (!working.includes(name) || !(isSilent || k0s?.areDisksUnread === true)) return [];
+    const [why = ""] = isSilent ? errorText(error).split("\n") : ["df does not answer"];
+    return (
+      `${name}: the free space of its disks was not read: ${why}\n` +
+      `  For the cause: ${ownCommand(`ssh ${name} df`)}`
+    );
   });
 }

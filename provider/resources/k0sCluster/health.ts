@@ -4,7 +4,7 @@ import { isController } from "../../../contract/names";
 import { certExpiresSoon } from "../../../clients/k0s/k0sGuest";
 import { isFuture } from "../../../clients/host/facts/k0sFacts";
 import { ProviderError } from "../../../base/errors";
-import { describeEtcdAlarm } from "../member/alarms";
+import { describeEtcdAlarm, unreadAlarmsRemedy } from "../member/alarms";
 import { apiReady, etcdPeerAddresses } from "../member/view";
 import type { ClusterView } from "../member/view";
 import { minorOf, nameList, quorumSize } from "../../../clients/k0s/members";
@@ -96,9 +96,19 @@ function futureWarnings({ members }: Inputs, view: ClusterView): string[] {
     );
 }
 
-function alarmWarnings({ name }: Inputs, { controllers }: ClusterView): string[] {
-  const alarms = new Set(controllers.flatMap(({ k0s }) => k0s?.etcdAlarms ?? []));
-  return [...alarms].map((alarm) => describeEtcdAlarm(name, alarm));
+/** One controller knows the alarms of all. One whose API is down has a finding of its own. */
+function alarmWarnings({ name }: Inputs, view: ClusterView): string[] {
+  const lists = view.controllers.flatMap(({ k0s }) =>
+    k0s?.etcdAlarms.isRead === true ? [k0s.etcdAlarms.value] : [],
+  );
+  const ready = apiReady(view);
+  if (lists.length > 0 || ready?.k0s?.etcdAlarms.isRead !== false) {
+    return [...new Set(lists.flat())].map((alarm) => describeEtcdAlarm(name, alarm));
+  }
+  return [
+    `the alarms of etcd of ${name} were not read: ${ready.name}: ${ready.k0s.etcdAlarms.reason}.\n` +
+      `  ${unreadAlarmsRemedy(ready.name)}`,
+  ];
 }
 
 /** Addresses of etcd members that are not controllers in the site. */

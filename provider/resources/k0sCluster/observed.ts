@@ -4,6 +4,8 @@ import { OTHER_CLUSTER, hasApiIdentity, matchesClusterCa } from "../../../client
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { kubeconfigStatus, kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { isUnanswered } from "../../../base/errors";
+import { takeReading } from "../../../base/reading";
+import { ownCommand } from "../../../contract/commands";
 import { stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import { stopsApi } from "../../../contract/stoppedCluster";
@@ -15,7 +17,7 @@ import { nameList } from "../../../clients/k0s/members";
 import { listedMembers } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { isSlowToAnswer } from "../../../base/silences";
-import { fullDiskWarnings, readMembersLowOnDisk } from "./diskWarnings";
+import { fullDiskWarnings, readMembersLowOnDisk, unreadDiskWarnings } from "./diskWarnings";
 import { dataLossWarnings, clusterWarnings } from "./health";
 import { observedClusterMembers, pendingK0sUpgrades } from "./plan";
 import { membersLeftToStop } from "./stop";
@@ -52,8 +54,9 @@ export async function observeCluster(
   ]);
   const { own } = split(view, recorded);
   const losses = recorded === undefined ? [] : dataLossWarnings(before ?? wanted, own);
-  const disks = fullDiskWarnings(wanted, own, suspects);
-  for (const text of [...losses, ...disks, ...clusterWarnings(wanted, own, before)]) {
+  const disks = [...fullDiskWarnings(wanted, own, suspects), ...unreadDiskWarnings(own, suspects)];
+  const silent = recorded === undefined ? [] : await silentControllerWarnings(context, own);
+  for (const text of [...losses, ...disks, ...silent, ...clusterWarnings(wanted, own, before)]) {
     warnOfFault(context, text);
   }
   const state = k0sClusterState(context, wanted, view, recorded);
@@ -61,6 +64,24 @@ export async function observeCluster(
   const stopping = nameList(await membersLeftToStop(context, wanted));
   const outdated = outdatedOf(context, wanted, view);
   return { ...state, outdated, ...(stopping.length > 0 && { stopping }) };
+}
+
+/**
+ * Warns if the API works, but no controller with an API can be read. Nothing else shows that, and
+ * only a guest knows the alarms of etcd, its disks and its certificates.
+ */
+async function silentControllerWarnings(context: Context, view: ClusterView): Promise<string[]> {
+  const silent = view.controllers.filter(({ absence }) => absence === "silent");
+  const isWorthAsking = !context.pool.isChanging && !isApiStopped(context);
+  if (!isWorthAsking || silent.length === 0 || apiReady(view) !== undefined) return [];
+  const cluster = context.pool.cluster();
+  const api = await takeReading("the API", cluster.observe(within(context, ANSWER_SECONDS)));
+  if (!api.isRead) return [];
+  return silent.map(
+    (seen) =>
+      `${seen.name}: its disks and the alarms of etcd were not read: ${whyApiIsDown(seen) ?? ""}\n` +
+      `  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
+  );
 }
 
 async function viewOf(
@@ -116,6 +137,8 @@ async function wholeView(
       readK0sMember(context, name, member),
     ]);
     const isWhole = areWhole(wanted, observed) && hasRecordedData(context, wanted, recorded, seen);
+    // Another controller may know the alarms.
+    if (seen.k0s?.etcdAlarms.isRead !== true) return undefined;
     if (!isWhole || !(await runWanted(call, wanted))) return undefined;
     const { certificates } = observed;
     const workers = listedMembers(cluster.config, observed);

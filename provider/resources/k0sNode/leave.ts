@@ -23,6 +23,7 @@ import type { K0sGuestApi } from "../../../clients/k0s/k0sGuest";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { contactGuest, guestOf } from "../../../observation/guests";
 import type { Context } from "../../lifecycle/resource";
+import { refuseEtcdAlarm } from "../member/alarms";
 import { refuseImportedLeave } from "./refusals";
 
 /** The message of k0s for a dead member that k0s can never remove by itself. */
@@ -62,6 +63,7 @@ export async function leaveCluster(leaving: LeaveTask): Promise<void> {
   if (listedOf(wanted, observed).etcd?.isJoined === true) await refuseLast(leaving);
   if (!isStopped && isMemberWorking(wanted, observed)) {
     await gate(leaving, "leave");
+    await refuseEtcdAlarm(call, cluster, `${wanted.name} cannot leave`);
     await drainNode(leaving, observed);
   }
   // The pods that are left end with the node.

@@ -1,10 +1,16 @@
 /** The alarms of etcd. While it has one, the cluster accepts no changes. */
-import { ProviderError, isUnanswered } from "../../../base/errors";
-import { within } from "../../../base/wait";
+import { ProviderError } from "../../../base/errors";
+import type { Reading } from "../../../base/reading";
+import { k0sLogRemedy } from "../../../base/remedies";
+import { cancelledError, within } from "../../../base/wait";
+import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { Call } from "../../../clients/host/operation";
 import type { ClusterClient } from "../../../clients/k0s/access";
-import { CONTROLLER_READ_SECONDS } from "../../../clients/k0s/identity";
+import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
+import { isController } from "../../../contract/names";
+
+type AlarmSource = Pick<ClusterClient, "config" | "etcdAlarms" | "observeAgain">;
 
 interface Alarm {
   meaning: string;
@@ -30,35 +36,49 @@ export function describeEtcdAlarm(cluster: string, alarm: string): string {
   return `etcd of ${cluster} has the alarm ${alarm}: ${more}`;
 }
 
+/** What to do if this controller does not tell the alarms. */
+export const unreadAlarmsRemedy = (controller: string): string =>
+  `${k0sLogRemedy(controller)}\n  If its etcd hangs, restart k0s: ` +
+  ownCommand(`ssh ${controller} systemctl restart k0s`);
+
 /**
- * Refuses a step that writes to the cluster. Other changes stay possible, because a larger volume
- * of a controller may be what the repair needs. `what`: such as `kw1 cannot join`.
+ * Refuses a step that writes to the cluster, unless etcd is seen to have no alarm. Other changes
+ * stay possible, because a larger volume of a controller may be what the repair needs. `what`: such
+ * as `kw1 cannot join`.
  */
 export async function refuseEtcdAlarm(
   call: Call,
-  cluster: Pick<ClusterClient, "survivor" | "config">,
+  cluster: AlarmSource,
   what: string,
 ): Promise<void> {
-  const [alarm] = await alarmsOf(call, cluster);
+  const { name, members } = cluster.config;
+  const alarms = await readAlarms(call, cluster);
+  if (!alarms.isRead) {
+    const controller = Object.keys(members).find((vm) => isController(members[vm]?.role));
+    throw new ProviderError(
+      "checks",
+      `${what}, because the alarms of etcd of ${name} were not read: ${alarms.reason}`,
+      unreadAlarmsRemedy(controller ?? "CONTROLLER"),
+    );
+  }
+  const [alarm] = alarms.value;
   if (alarm === undefined) return;
   throw new ProviderError(
     "checks",
-    `${what} while etcd of ${cluster.config.name} has the alarm ${alarm}`,
+    `${what} while etcd of ${name} has the alarm ${alarm}`,
     ALARMS[alarm]?.remedy ?? "Check the log of etcd on a controller, and disarm the alarm.",
   );
 }
 
-/** Empty if no controller answers soon. The step itself reports that. */
-async function alarmsOf(
-  call: Call,
-  cluster: Pick<ClusterClient, "survivor">,
-): Promise<readonly string[]> {
-  try {
-    const short = within(call, CONTROLLER_READ_SECONDS);
-    const controller = await cluster.survivor(short, "");
-    return (await controller.read(short)).etcdAlarms;
-  } catch (error) {
-    if (call.signal.aborted || !isUnanswered(error)) throw error;
-    return [];
-  }
+/**
+ * Asks a second time, because the facts may be from before the start of etcd. If the API is down
+ * too, this throws its error: a repair must work without etcd, and the callers allow for that.
+ */
+async function readAlarms(call: Call, cluster: AlarmSource): Promise<Reading<readonly string[]>> {
+  const known = await cluster.etcdAlarms(call);
+  if (known.isRead) return known;
+  await cluster.observeAgain(within(call, ANSWER_SECONDS));
+  const anew = await cluster.etcdAlarms(call, true);
+  if (call.signal.aborted) throw cancelledError(cluster.config.name);
+  return anew;
 }

@@ -58,7 +58,7 @@ probe_k0s_files() {
 # Prints the alarms of all members. Uses the JSON gateway of etcd, because k0s has no command for
 # this.
 etcd_alarms() {
-  curl --silent --fail --max-time 5 --cacert "$k0s_data/pki/etcd/ca.crt" \
+  curl --silent --fail --max-time 5 --noproxy '*' --cacert "$k0s_data/pki/etcd/ca.crt" \
     --cert "$k0s_data/pki/apiserver-etcd-client.crt" \
     --key "$k0s_data/pki/apiserver-etcd-client.key" \
     --data '{}' https://127.0.0.1:2379/v3/maintenance/alarm 2>/dev/null
@@ -70,7 +70,9 @@ probe_k0s_process() {
   version=$(run_k0s 5 status 2>/dev/null | sed -n 's/^Version: *//p') || true
   [ -z "$version" ] || fact k0s version "$version"
   [ "$k0s_role" = controller ] || return 0
+  is_ready=
   if api_answers; then
+    is_ready=yes
     fact k0s api yes
   elif etcd_has_lost_entries; then
     fact k0s etcd-outdated yes
@@ -78,9 +80,17 @@ probe_k0s_process() {
   elif [ -z "$version" ]; then
     return 0
   fi
-  members=$(run_k0s 5 etcd member-list --data-dir="$k0s_data" 2>/dev/null) || return 0
-  fact k0s members "$(printf '%s' "$members" | tr -d '\t\n')"
-  if alarms=$(etcd_alarms); then fact k0s alarms "$alarms"; fi
+  if members=$(run_k0s 5 etcd member-list --data-dir="$k0s_data" 2>/dev/null); then
+    fact k0s members "$(printf '%s' "$members" | tr -d '\t\n')"
+  elif [ -z "$is_ready" ]; then
+    # A second wait for a dead etcd would make the whole probe late.
+    return 0
+  fi
+  if alarms=$(etcd_alarms); then
+    fact k0s alarms "$(printf '%s' "$alarms" | tr -d '\t\n')"
+  else
+    fact k0s alarms-failure "$?"
+  fi
 }
 
 # The file systems that k0s writes to: used and available KiB, the same for inodes, the mount point.

@@ -9,7 +9,6 @@ import { parseUrn } from "../../../base/urn";
 import { Wait } from "../../../base/wait";
 import { pickProperties } from "../../../base/wire";
 import type { WireMap } from "../../../base/wire";
-import { KubeClient } from "../../../clients/kube/client";
 import { ApiConnection } from "../../../clients/kube/connection";
 import { SshTransport } from "../../../clients/ssh/transport";
 import { isApiStopped } from "../../../observation/stoppedCluster";
@@ -22,6 +21,7 @@ import { Stack, checked, resource } from "../../scripts/stack";
 import type { Program } from "../../scripts/stack";
 import type { Operator } from "../follow";
 import { Machines, parametersIn } from "../../k0s/machines";
+import { statusOf } from "../../k0s/objects";
 import { STORE, register } from "./site";
 import type { Registered, Site } from "./site";
 
@@ -57,16 +57,17 @@ function connect(machines: Machines): void {
     request,
   ) {
     if (machines.hanging.has(this.endpoint.address)) return new Wait("API", limits).until(never);
-    const body = (): string => JSON.stringify(machines.api.answer(this.endpoint.address, request));
-    return later(() => ({ status: 200, body: body() }));
+    return later(() => {
+      const answer = machines.api.answer(this.endpoint.address, request);
+      const body = typeof answer === "string" ? answer : JSON.stringify(answer);
+      return { status: statusOf(answer), body };
+    });
   });
   // The mocks of the SDK print the warnings of the program.
   jest.spyOn(console, "warn").mockReturnValue();
-  jest.spyOn(KubeClient.prototype, "listPods").mockResolvedValue([]);
-  jest.spyOn(KubeClient.prototype, "listBudgets").mockResolvedValue([]);
 }
 
-async function withoutWaiting<T>(work: () => Promise<T>): Promise<T> {
+export async function withoutWaiting<T>(work: () => Promise<T>): Promise<T> {
   const run = { hasEnded: false };
   jest.useFakeTimers({ doNotFake: ["nextTick", "queueMicrotask", "setImmediate"] });
   try {
@@ -223,7 +224,7 @@ class ClusterStack extends Stack {
 export class ClusterOperator implements Operator<Site> {
   readonly machines = new Machines((runner) => STORE.get(runner));
   /** The configuration of the provider: in this pass, and in the state. */
-  private config: { now: WireMap; recorded?: WireMap | undefined } = { now: {} };
+  config: { now: WireMap; recorded?: WireMap | undefined } = { now: {} };
   readonly stack = new ClusterStack("test", () => this.config.now);
   /** The longest wait of a provider in the last pass. The refresh has its own. */
   waitedSeconds = 0;

@@ -1,4 +1,7 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
+import { asRead } from "../../../base/reading";
+import { readEtcdAlarms } from "../../../clients/k0s/etcdAlarms";
+import type { Call } from "../../../clients/host/operation";
 import { clusterConfigSchema } from "../../../contract/resources/config";
 import type { KubeletRegistration } from "../../../clients/k0s/registration";
 import type { ClusterConfig } from "../../../contract/resources/config";
@@ -37,7 +40,7 @@ export const EMPTY: K0sFacts = {
   version: undefined,
   isApiReady: false,
   etcdMembers: undefined,
-  etcdAlarms: [],
+  etcdAlarms: asRead([]),
 };
 
 export const pod = (name: string, more: Partial<Pod> = {}): Pod => ({
@@ -224,6 +227,12 @@ export class ClusterStandIn implements MemberAccess {
   observeAgain = () => Promise.resolve(this.observed);
   members = () => Promise.resolve(this.healthy);
   survivor = () => Promise.resolve(this.controller);
+  etcdAlarms = async (call: Call, isAnew = false) =>
+    readEtcdAlarms(call, {
+      controllers: [await this.survivor()],
+      caFingerprint: undefined,
+      isAnew,
+    });
   forget = () => undefined;
   imagePulls = () => Promise.resolve(this.pulls);
   api = () => Promise.resolve(this.kube);

@@ -18,7 +18,7 @@ function addClaim(name: string, vm: string, key = "kubernetes.io/hostname", valu
   const path = `/var/openebs/local/pvc-${name}`;
   const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: "In", values: [value] }] }];
   operator.machines.directories.set(path, vm);
-  operator.machines.api.persistentVolumes.push({
+  operator.machines.api.objects.add("persistentvolumes", {
     metadata: { name: `pvc-${name}` },
     spec: {
       claimRef: { namespace: "shop", name },

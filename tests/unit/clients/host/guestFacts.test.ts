@@ -88,12 +88,10 @@ describe("a controller that answers anything", () => {
 
   test("has an unknown alarm without its words", () => {
     const alarms = ["NOSPACE", "LATER_ONE", `${ESCAPE}NOSPACE: run this`, 7];
-    const answer = JSON.stringify({ alarms: alarms.map((alarm) => ({ alarm })) });
-    expect(factsOf("alarms", answer)?.etcdAlarms).toEqual([
-      "NOSPACE",
-      "LATER_ONE",
-      "UNKNOWN",
-      "UNKNOWN",
-    ]);
+    const answer = JSON.stringify({ header: {}, alarms: alarms.map((alarm) => ({ alarm })) });
+    expect(factsOf("alarms", answer)?.etcdAlarms).toEqual({
+      isRead: true,
+      value: ["NOSPACE", "LATER_ONE", "UNKNOWN", "UNKNOWN"],
+    });
   });
 });

@@ -1,4 +1,5 @@
 /** What K0sCluster warns of, before it breaks the cluster. */
+import { asRead } from "../../../../../base/reading";
 import { DOCS } from "../../../../../contract/manual";
 import { clusterWarnings } from "../../../../../provider/resources/k0sCluster/health";
 import { refuseClusterChange } from "../../../../../provider/resources/k0sCluster/refusals";
@@ -96,7 +97,7 @@ test.each([
   // With this alarm, up could not remove a member.
   ["CORRUPT", "recovery.md#the-alarm-corrupt"],
 ])("the alarm %s of etcd, once, with the remedy", (alarm, guide) => {
-  const alarmed = { ...RUNNING, etcdAlarms: [alarm, alarm] };
+  const alarmed = { ...RUNNING, etcdAlarms: asRead([alarm, alarm]) };
   const [warning, ...more] = clusterWarnings(wanted(2), view([alarmed, alarmed]));
   expect(warning).toMatch(new RegExp(`^etcd of production has the alarm ${alarm}: `));
   expect(warning?.endsWith(`docs/${guide}`)).toBe(true);

@@ -1,4 +1,5 @@
 /** What the preview says about members that leave: their drains, and what else refers to them. */
+import { asRead } from "../../../../../base/reading";
 import { inputs } from "../../../../../contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../contract/resources/k0sCluster";
 import { parseNodeTaint } from "../../../../../clients/kube/objects";
@@ -80,7 +81,7 @@ test("a pod without a controller is refused, if the node is ours and is drained"
 });
 
 test("while etcd has an alarm, only a member that is down can leave", async () => {
-  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: ["CORRUPT"] });
+  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: asRead(["CORRUPT"]) });
   cluster.survivor = () => Promise.resolve(controller);
   await expect(check()).rejects.toThrow(/w1 cannot leave while .* has the alarm CORRUPT/);
   show({ isReady: false });

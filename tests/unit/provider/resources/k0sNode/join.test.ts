@@ -1,4 +1,5 @@
 /** Joins against stand-ins: the order of what is done, what is refused, and interrupted joins. */
+import { asRead } from "../../../../../base/reading";
 import { X509Certificate } from "node:crypto";
 import type { EtcdMember } from "../../../../../clients/kube/objects";
 import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
@@ -519,7 +520,7 @@ test("nothing changes with clocks that differ, data of another cluster, or no qu
 });
 
 test("the data of a former member is not set aside while etcd has an alarm", async () => {
-  kc1.facts = { ...CONTROLLER, etcdAlarms: ["NOSPACE"] };
+  kc1.facts = { ...CONTROLLER, etcdAlarms: asRead(["NOSPACE"]) };
   guest.facts = { ...RUNS, unit: "inactive", stopped: "it left" };
   await expect(join()).rejects.toThrow(/^kw1 cannot join while .* has the alarm NOSPACE/);
   expect([guest.done, kc1.done, cluster.done]).toEqual([[], [], []]);

@@ -1,4 +1,5 @@
 /** The check of the drain before a restart or a reboot. */
+import { asRead } from "../../../../../base/reading";
 import { ProviderError } from "../../../../../base/errors";
 import { checkDrainBeforeRestart } from "../../../../../provider/resources/member/drainCheck";
 import {
@@ -55,9 +56,16 @@ test("says what it has not checked if the API does not answer", async () => {
 });
 
 test("refuses during an alarm of etcd, also if no other node takes pods", async () => {
-  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: ["NOSPACE"] });
+  const controller = new GuestStandIn("c1", { ...EMPTY, etcdAlarms: asRead(["NOSPACE"]) });
   cluster.survivor = () => Promise.resolve(controller);
   await expect(check(["w1", "w2"])).rejects.toThrow(/cannot be drained while .* alarm NOSPACE/);
   controller.isSilent = true;
-  await expect(check(["w1"])).rejects.toThrow(/w1 cannot be drained, .*default\/debug/);
+  await expect(check(["w1"])).rejects.toThrow(/drained, because the alarms .* not read: c1: no/);
+});
+
+test("unread alarms do not refuse a repair, for which the API is down too", async () => {
+  cluster.controller.isSilent = true;
+  cluster.observeAgain = () => Promise.reject(new ProviderError("unreachable", "no answer"));
+  await check(["w1"]);
+  expect(warnings).toEqual([expect.stringMatching(/^w1: not checked/)]);
 });
