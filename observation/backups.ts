@@ -5,6 +5,7 @@ import type { Call, ScriptOperation } from "../clients/host/operation";
 import type { ClusterClient } from "../clients/k0s/access";
 import { isController } from "../contract/names";
 import type { ClusterConfig } from "../contract/resources/config";
+import { splitScriptRows } from "../clients/host/rows";
 
 /** The part of a hypervisor that backups use. Tests replace it. */
 export interface BackupHost extends Pick<HostClient, "ask" | "transfer"> {
@@ -37,11 +38,12 @@ export async function listOn(pool: BackupHosts, call: Call, host: string): Promi
   const { config } = pool.cluster();
   const parameters = { cluster: config.name, vms: controllersOnHost(config, host).join(" ") };
   const lines = await pool.get(host).ask(call, "backup-list", parameters);
-  return lines
-    .map((line) => {
-      const [, name = "", bytes = "", where] = line.split("\t");
-      return { name, bytes: Number(bytes), isKept: where === "kept" };
-    })
+  return splitScriptRows(host, "backup-list", lines)
+    .map(([, name = "", bytes, where]) => ({
+      name,
+      bytes: Number(bytes),
+      isKept: where === "kept",
+    }))
     .filter(({ name }) => NAME.test(name))
     .sort(compareByName);
 }

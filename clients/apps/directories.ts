@@ -8,6 +8,7 @@ import { ownCommand } from "../../contract/commands";
 import { formatRoundedSize } from "../../contract/sizes";
 import type { HostClient } from "../host/host";
 import type { Call } from "../host/operation";
+import { splitScriptRows } from "../host/rows";
 import { formatSnapshotTime } from "../k8up/history";
 import type { PersistentVolume } from "../kube/volumes";
 import { localVolumeNode } from "./localData";
@@ -72,15 +73,15 @@ export async function listUnknownDirectories(
     beside: [...beside].map(encodePath).join(" "),
   };
   const lines = await guest.transfer(call, "volume-directories", parameters, {});
-  return lines
-    .filter((line) => line.startsWith("directory\t"))
-    .map((line) => ({ ...parseDirectory(line), ...place }))
+  return splitScriptRows(place.vm, "volume-directories", lines)
+    .filter(([kind]) => kind === "directory")
+    .map((row) => ({ ...parseDirectory(row), ...place }))
     .filter(({ volume }) => isProvisionedName(volume))
     .filter(({ path }) => !inUse.some((used) => isWithin(path, used) || isWithin(used, path)));
 }
 
-function parseDirectory(line: string): Omit<VolumeDirectory, "vm" | "node"> {
-  const [, encoded = "", content, pod, size, seconds] = line.split("\t");
+function parseDirectory(row: readonly string[]): Omit<VolumeDirectory, "vm" | "node"> {
+  const [, encoded = "", content, pod, size, seconds] = row;
   const path = Buffer.from(encoded, "base64").toString();
   return {
     volume: posix.basename(path),

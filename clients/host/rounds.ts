@@ -4,6 +4,7 @@ import type { HostClient } from "./host";
 import type { Call } from "./operation";
 import { SharedTask } from "../../base/shared";
 import { Wait, pause } from "../../base/wait";
+import { splitScriptRows } from "./rows";
 
 /**
  * The engine sends the calls of a pass one by one. One run handles all calls that arrive within
@@ -66,5 +67,5 @@ export async function askHostBatched(
 ): Promise<string[][]> {
   const ofHost = getOrCreate(ROUNDS, host, () => new Map<string, HostQueryBatcher>());
   const rounds = getOrCreate(ofHost, script, () => new HostQueryBatcher(host, script, "asked"));
-  return (await rounds.ask(call, words)).map((line) => line.split("\t"));
+  return splitScriptRows(host.name, script, await rounds.ask(call, words));
 }

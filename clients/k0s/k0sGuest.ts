@@ -15,6 +15,7 @@ import { DAY_MS } from "../../base/wait";
 import { dummyJoinToken, parseJoinToken } from "./joinToken";
 import type { JoinTokenRole } from "./joinToken";
 import type { KubeCert } from "../kube/connection";
+import { splitScriptRows } from "../host/rows";
 
 export type { K0sFacts } from "../host/facts/k0sFacts";
 
@@ -133,7 +134,8 @@ export class K0sGuest {
 
   /** Reads the provider's identity. Changes nothing, so it does not renew an expired one. */
   async readIdentity(call: Call): Promise<StoredApiIdentity> {
-    return parseIdentity(await this.host.ask(call, "k0s-identity-read", {}));
+    const lines = await this.host.ask(call, "k0s-identity-read", {});
+    return parseIdentity(splitScriptRows(this.name, "k0s-identity-read", lines));
   }
 
   /**
@@ -317,8 +319,8 @@ export function certExpiresSoon({ expires }: { expires: Date }): boolean {
   return expires.getTime() - Date.now() < RENEW_DAYS * DAY_MS;
 }
 
-function parseIdentity(lines: readonly string[]): StoredApiIdentity {
-  const fields = new Map(lines.map((line) => line.split("\t")).map(([key, value]) => [key, value]));
+function parseIdentity(rows: readonly string[][]): StoredApiIdentity {
+  const fields = new Map(rows.map(([key, value]) => [key, value]));
   const hasData = fields.get("data") === "yes";
   const pem = (key: string): string => Buffer.from(fields.get(key) ?? "", "base64").toString();
   const validity = certValidity(fields.get("certificate"));

@@ -1,5 +1,7 @@
 /** The lists that each pass reads. */
+import { z } from "zod";
 import type { Limits } from "../../base/wait";
+import { parseApiAnswer } from "./answer";
 import type { KubeApiFailover } from "./controllers";
 import { withMissingDuties } from "./duties";
 import { KubeRestClient } from "./objectClient";
@@ -10,6 +12,8 @@ import type { EtcdMember, KubeNode } from "./objects";
 export const PAGE_SIZE = 500;
 
 export const ETCD_MEMBER_API = "/apis/etcd.k0sproject.io/v1beta1/etcdmembers";
+
+const anyList = z.object({ items: z.array(z.unknown()) });
 
 export async function listNodes(controllers: KubeApiFailover, limits: Limits): Promise<KubeNode[]> {
   const objects = new KubeRestClient(controllers, limits);
@@ -23,6 +27,6 @@ export async function listEtcdMembers(
 ): Promise<EtcdMember[]> {
   // If the API has no EtcdMember, k0s does not manage etcd. That is an error here.
   const request = { method: "GET", path: ETCD_MEMBER_API, headers: { accept: "application/json" } };
-  const { body } = await controllers.request(limits, request);
-  return parseEtcdMembers(JSON.parse(body));
+  const answer = await controllers.request(limits, request);
+  return parseEtcdMembers(parseApiAnswer(anyList, ETCD_MEMBER_API, answer));
 }

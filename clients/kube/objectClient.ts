@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
+import { parseApiAnswer } from "./answer";
 import type { HttpAnswer, KubeApiRequest } from "./connection";
 import { ifNotFound } from "./failure";
 
@@ -52,9 +53,14 @@ export const statusConditions = ({ status }: KubeObject): StatusCondition[] =>
 export const isConditionTrue = (object: KubeObject, type: string): boolean =>
   statusConditions(object).some((one) => one.type === type && one.status === "True");
 
+/** Other JSON must not pass for an object, or for an empty list. */
+const answeredObject = z
+  .looseObject({})
+  .refine((object) => Object.keys(kubeObject.shape).some((key) => key in object))
+  .pipe(kubeObject);
 const page = z.object({
   /** An empty list of metadata has null here. */
-  items: z.array(kubeObject).nullish(),
+  items: z.array(kubeObject).nullable(),
   metadata: z.object({ continue: z.string().default("") }).prefault({}),
 });
 
@@ -102,7 +108,7 @@ export class KubeRestClient implements ObjectApi {
 
   async get(path: string): Promise<KubeObject | undefined> {
     const answer = await this.read(path, "application/json").catch(ifNotFound(undefined));
-    return answer && kubeObject.parse(JSON.parse(answer.body));
+    return answer && parseApiAnswer(answeredObject, path, answer);
   }
 
   async patch(path: string, body: object): Promise<KubeObject> {
@@ -112,7 +118,7 @@ export class KubeRestClient implements ObjectApi {
     };
     const request = { method: "PATCH", path, headers, body: JSON.stringify(body) };
     const answer = await this.api.request(this.limits, request);
-    return kubeObject.parse(JSON.parse(answer.body));
+    return parseApiAnswer(answeredObject, path, answer);
   }
 
   /** Reads what is no object, such as the log of a pod. */
@@ -123,14 +129,14 @@ export class KubeRestClient implements ObjectApi {
   /** `path` is that of the list. */
   async create(path: string, object: object): Promise<KubeObject> {
     const answer = await this.send("POST", `${path}?fieldManager=${OWN_FIELD_MANAGER}`, object);
-    return kubeObject.parse(JSON.parse(answer.body));
+    return parseApiAnswer(answeredObject, path, answer);
   }
 
   /** Throws what `create` would throw, and stores nothing. */
   async createAsDryRun(path: string, object: object): Promise<void> {
     const answer = await this.send("POST", `${path}?dryRun=All`, object);
     // An answer that is no object is no verdict.
-    kubeObject.parse(JSON.parse(answer.body));
+    parseApiAnswer(answeredObject, path, answer);
   }
 
   /** Succeeds if the object is gone. The UID protects a new object of the same name. */
@@ -157,7 +163,7 @@ export class KubeRestClient implements ObjectApi {
       const more = { limit: String(PAGE), ...query, ...(from !== "" && { continue: from }) };
       const asked = new URLSearchParams(more).toString();
       const answer = await this.read(`${path}?${asked}`, accept);
-      const { items, metadata: next } = page.parse(JSON.parse(answer.body));
+      const { items, metadata: next } = parseApiAnswer(page, path, answer);
       all.push(...(items ?? []));
       from = next.continue;
     } while (from !== "");

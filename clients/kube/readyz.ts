@@ -14,7 +14,8 @@ export class ApiNotReadyError extends Error {}
 export async function requireApiReady(connection: ApiConnection, limits: Limits): Promise<void> {
   const request = { method: "GET", path: "/readyz", headers: {} };
   const { status, body } = await connection.request(within(limits, READY_SECONDS), request);
-  if (status === 200) return;
+  if (status === 200 && body.trim() === "ok") return;
+  if (status === 200) throw new Error("its answer to /readyz cannot be read");
   if (status < 500) throw new Error(`HTTP status ${status}`);
   const why = /^\[-\]etcd/m.test(body)
     ? "etcd is down or has no quorum"

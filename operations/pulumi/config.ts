@@ -8,7 +8,7 @@ import { errorText } from "../../contract/errors";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import { PULUMI_NOT_LOGGED_IN, isUnknownStack } from "./access";
-import { pulumiStdout } from "./runner";
+import { parsePulumiJson, pulumiStdout } from "./runner";
 
 export function readProjectName(directory: string): string {
   const text = readFileSync(findProjectFile(directory) ?? "", "utf8");
@@ -25,7 +25,7 @@ export async function readStackConfig(
 ): Promise<Map<string, z.infer<typeof entry>>> {
   const words = ["config", "--json", "--open", ...(showsSecrets ? ["--show-secrets"] : [])];
   const text = await pulumiStdout(flags, words, { remedy });
-  const all = Object.entries(z.record(z.string(), entry).parse(JSON.parse(text)));
+  const all = Object.entries(parsePulumiJson("config", z.record(z.string(), entry), text));
   if (all.length === 0) return new Map();
   const prefix = `${readProjectName(flags.directory)}:`;
   const own = all.filter(([key]) => key.startsWith(prefix));

@@ -1,7 +1,10 @@
 /** The only place that starts the program `pulumi`. engine.ts builds on it. */
 import type { ChildProcess } from "node:child_process";
+import type { z } from "zod";
 import { startProgram } from "../../base/process";
 import type { ProgramOptions, StartedProgram } from "../../base/process";
+import { pulumiCommand } from "../../contract/commands";
+import { fromJson } from "../../contract/json";
 import { CliError, EXIT } from "../terminal/errors";
 import { stateAccessRemedy } from "./access";
 
@@ -55,7 +58,15 @@ export async function pulumiStdout(
   );
 }
 
-/** The same, for an answer that may stay unknown. Undefined never means that it is absent. */
+/** Parses what `pulumi COMMAND` has printed. The error does not quote it: it may have secrets. */
+export function parsePulumiJson<T>(command: string, schema: z.ZodType<T>, text: string): T {
+  const parsed = fromJson(schema, text);
+  if (parsed !== undefined) return parsed;
+  const remedy = `To see what it prints, run: ${pulumiCommand(command)}`;
+  throw new CliError(`the output of pulumi ${command} cannot be read`, EXIT.failed, remedy);
+}
+
+/** Like `pulumiStdout`, for an answer that may stay unknown. Undefined never means that it is absent. */
 export const tryPulumi = (
   target: PulumiTarget,
   words: readonly string[],

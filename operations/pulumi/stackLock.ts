@@ -18,7 +18,10 @@ import { readBackendUrl } from "./stacks";
 
 const lockSchema = z.object({ pid: z.number(), username: z.string(), hostname: z.string() });
 
-/** `me@desk (pid 7)`. Undefined without a lock, and if the backend does not show it. */
+/**
+ * `me@desk (pid 7)`. Undefined without a lock, and if the backend does not show it. Rejects if
+ * Pulumi does not name its backend.
+ */
 export async function findStackLockHolder(flags: StackFlags): Promise<string | undefined> {
   const locks = await findLockDirectory(flags);
   if (locks === undefined) return undefined;
@@ -30,7 +33,7 @@ export async function findStackLockHolder(flags: StackFlags): Promise<string | u
 
 /** Throws if Pulumi is known to refuse the run, so that no plan and no question precede that. */
 export async function refuseLockedStack(flags: StackFlags): Promise<void> {
-  const holder = await findStackLockHolder(flags);
+  const holder = await findStackLockHolder(flags).catch(() => undefined);
   if (holder === undefined) return;
   throw new CliError(`the stack is currently locked by ${holder}`, EXIT.failed, STACK_LOCK_REMEDY);
 }
@@ -38,9 +41,8 @@ export async function refuseLockedStack(flags: StackFlags): Promise<void> {
 async function findLockDirectory({ directory, stack }: StackFlags): Promise<string | undefined> {
   const project = unlessThrown(() => readProjectName(directory));
   if (project === undefined) return undefined;
-  const url =
-    process.env["PULUMI_BACKEND_URL"] || (await readBackendUrl(directory).catch(() => undefined));
-  const path = /^file:\/\/([^?]*)/.exec(url ?? "")?.[1]?.replace(/^~/, () => homedir());
+  const url = process.env["PULUMI_BACKEND_URL"] || (await readBackendUrl(directory));
+  const path = /^file:\/\/([^?]*)/.exec(url)?.[1]?.replace(/^~/, () => homedir());
   if (path === undefined) return undefined;
   return resolve(directory, path, ".pulumi/locks/organization", project, bareStackName(stack));
 }

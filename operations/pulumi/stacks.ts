@@ -5,7 +5,7 @@ import { parseJson } from "../../contract/json";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { RawProperties } from "./resources";
-import { pulumiStdout, tryPulumi } from "./runner";
+import { parsePulumiJson, pulumiStdout, tryPulumi } from "./runner";
 import type { PulumiOptions } from "./runner";
 
 /** The words that print the state. Without `showsSecrets`, its secrets stay encrypted. */
@@ -81,15 +81,14 @@ const deployment = z.object({
 
 /** The resources of all packages in an exported state, and the operations that have not ended. */
 export function parseDeployment(text: string) {
-  const parsed = z.object({ deployment }).safeParse(parseJson(text)).data?.deployment;
-  if (parsed === undefined) throw new Error("pulumi stack export has printed no state");
+  const parsed = parsePulumiJson("stack export", z.object({ deployment }), text).deployment;
   return { resources: parsed.resources ?? [], pending: parsed.pending_operations ?? [] };
 }
 
 /** Asks Pulumi for the URL of its backend. */
 export async function readBackendUrl(directory: string): Promise<string> {
   const text = await pulumiStdout({ directory }, ["whoami", "--json"]);
-  return z.object({ url: z.string() }).parse(JSON.parse(text)).url;
+  return parsePulumiJson("whoami", z.object({ url: z.string() }), text).url;
 }
 
 export interface LastRun {

@@ -5,6 +5,7 @@ import { errorText } from "../../base/errors";
 import type { Call } from "../../clients/host/operation";
 import { controllersOnHost } from "../../observation/backups";
 import type { BackupHosts } from "../../observation/backups";
+import { splitScriptRows } from "../../clients/host/rows";
 
 const TRANSFER_SECONDS = 3600;
 /** For a site that no longer has `backup`. */
@@ -36,8 +37,8 @@ export async function copyBackup(
   { from, to, keep }: { from: string; to: string; keep: number },
 ): Promise<void> {
   const backup = { cluster: pool.cluster().config.name, name };
-  const [line = ""] = await pool.get(from).ask(call, "backup-digest", backup);
-  const [, digest = ""] = line.split("\t");
+  const lines = await pool.get(from).ask(call, "backup-digest", backup);
+  const [[, digest = ""] = []] = splitScriptRows(from, "backup-digest", lines);
   const data = new PassThrough();
   const written = { ...backup, digest, keep: String(keep) };
   const both = [

@@ -71,7 +71,8 @@ export const readPodLog = (
   query: string,
 ): Promise<string> =>
   objects.getText(`${podApiPath(pod)}/log?${query}`).catch((error: unknown) => {
-    if (error instanceof ApiFailure) return "";
+    // Any other refusal says nothing about the log, which may report a failure.
+    if (error instanceof ApiFailure && [400, 404].includes(error.code)) return "";
     throw error;
   });
 

@@ -1,6 +1,7 @@
 /** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
 import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
+import { takeReading } from "../../../base/reading";
 import { shellWord } from "../../../base/shell";
 import { observeDailyCheck } from "../../../clients/k8up/dailyCheck";
 import { ownCommand } from "../../../contract/commands";
@@ -44,13 +45,18 @@ export async function backUpClusterAndReport(
   return made.uncopied.size === 0 && isStored;
 }
 
-/** Returns false if the controller has failed to send the backup to the store, or to prune. */
+/** Returns false if the upload to the store or the pruning has failed, or if that is unknown. */
 async function reportUpload(terminal: Terminal, context: Context, name: string): Promise<boolean> {
   const objects = context.pool.cluster().objects(context);
-  const upload = await observeDailyCheck(objects).then(
-    (check) => check?.upload,
-    (error: unknown) => terminal.note(`whether a store has it is unknown: ${errorText(error)}`),
-  );
+  const check = await takeReading("the upload", observeDailyCheck(objects));
+  if (!check.isRead) {
+    terminal.note(
+      `whether a store has it is unknown: ${check.reason}\n` +
+        `  When the API answers, this shows the upload: ${ownCommand("status")}`,
+    );
+    return false;
+  }
+  const upload = check.value?.upload;
   if (upload?.name !== name) return true;
   if (upload.fault === "") terminal.print("The store has it too.");
   else terminal.note(`the upload to the store has failed: ${upload.fault}`);

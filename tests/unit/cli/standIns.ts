@@ -37,6 +37,7 @@ case $1 in
     [ "$2" != --show-name ] || exec cat '${place("selected")}'
     [ "$2" != history ] || exec cat '${place("history")}'
     cat '${place("outputs")}' ;;
+  whoami) echo '{"url": "s3://state"}' ;;
   config) [ "$2" = --json ] && command -p cat '${place("config")}' ;;
 esac
 `;
