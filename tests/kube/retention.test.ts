@@ -238,7 +238,7 @@ describe("reattach", () => {
     cluster.requests.length = 0;
     const refuse = jest.fn().mockRejectedValue(new Error("no"));
     await expect(reattach("shop/data-queue-0", { confirm: refuse })).rejects.toThrow("no");
-    expect(refuse.mock.calls).toMatchObject([["shop/data-queue-0", [{ name: "queue-0" }]]]);
+    expect(refuse.mock.calls).toMatchObject([["shop/data-queue-0", [{ name: "queue-0" }], false]]);
     expect(cluster.requests.filter((one) => !one.startsWith("GET"))).toEqual([]);
 
     expect(await reattach("shop/data-queue-0")).toMatchObject({ volume: old, isBound: true });
