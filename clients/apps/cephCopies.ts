@@ -57,7 +57,8 @@ const pinned = z.object({
   }),
 });
 
-export const nodeOfOsd = ({ spec }: KubeObject): string =>
+/** The node that the template of a workload selects by its name. Empty if there is none. */
+export const pinnedNodeName = ({ spec }: KubeObject): string =>
   pinned.safeParse(spec).data?.template.spec.nodeSelector["kubernetes.io/hostname"] ?? "";
 
 const health = z.object({
@@ -85,7 +86,7 @@ export function assessCephPool(
   const label = failureDomain === "osd" ? "ceph-osd-id" : `topology-location-${failureDomain}`;
   const domains = new Map<string, Set<string>>();
   for (const osd of osds) {
-    const hypervisor = hypervisorOf(nodeOfOsd(osd));
+    const hypervisor = hypervisorOf(pinnedNodeName(osd));
     const domain = osd.metadata.labels[label];
     if (hypervisor === undefined || domain === undefined) return UNKNOWN;
     domains.set(hypervisor, new Set(domains.get(hypervisor)).add(domain));

@@ -3,7 +3,7 @@ import { requireRead } from "../../base/reading";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
 import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
-import { assessCephPool, nodeOfOsd, readCephObjects } from "./cephCopies";
+import { assessCephPool, pinnedNodeName, readCephObjects } from "./cephCopies";
 import type { DataCopies } from "./cephCopies";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "./localData";
 import type { VolumeData, WorkerDisks } from "./localData";
@@ -69,7 +69,7 @@ export async function locateClaims(
   const cephData = ({ lostWith }: DataCopies): VolumeData => {
     const forgotten = lostWith.filter((host) => surroundings.closed(host) === "forgotten");
     const node = ceph?.osds
-      .map(nodeOfOsd)
+      .map(pinnedNodeName)
       .find((one) => forgotten.includes(vms.get(one)?.host ?? ""));
     return node ? { data: "gone", loss: { node, cause: "host forgotten" } } : UNKNOWN_VOLUME_DATA;
   };

@@ -7,6 +7,7 @@ import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { labelRequirement, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
 import { hasNoReadyPod, lacksReadyPods, whyWorkloadNotReady } from "../readiness/workloads";
+import { pinnedNodeName } from "./cephCopies";
 import { readSubstitutionMask } from "./secretValues";
 
 const KINDS = ["Deployment", "StatefulSet", "DaemonSet"];
@@ -21,6 +22,8 @@ export interface UnreadyWorkload {
   cause: string;
   /** Present if none of its pods is ready. A Job is never down: its pods come and go. */
   isDown?: true;
+  /** The node for which an operator has made this workload, as Rook does for an OSD. */
+  operatorNode?: string;
 }
 
 /** Lists the workloads of all namespaces, with one request for each kind. */
@@ -79,7 +82,15 @@ export async function explainUnreadyApps(
     const explain = pod ? mainCauseOfPod : mainCauseOfObject;
     const cause = mask(explain(maskMessages(subject, mask), warnings));
     const namespace = mask(subject.metadata.namespace);
-    return { workload: mask(title), namespace, state, cause, ...(isDown && { isDown }) };
+    const operatorNode = hasOwner(object) ? pinnedNodeName(object) : "";
+    return {
+      workload: mask(title),
+      namespace,
+      state,
+      cause,
+      ...(isDown && { isDown }),
+      ...(operatorNode !== "" && { operatorNode }),
+    };
   });
 }
 
@@ -109,6 +120,9 @@ export const workloadTitle = ({ kind, metadata }: KubeObject): string =>
 const withOwners = z.object({
   ownerReferences: z.array(z.object({ kind: z.string(), name: z.string() })).default([]),
 });
+
+const hasOwner = ({ metadata }: KubeObject): boolean =>
+  withOwners.parse(metadata).ownerReferences.length > 0;
 
 /** A pod without an owner stands for itself. */
 function ownerTitle(pod: KubeObject): string {

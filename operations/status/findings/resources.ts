@@ -106,9 +106,26 @@ export function findPendingWork({ unfinished }: ObservedStack): StackFinding[] {
 export const noteUnreadyWorkload = (one: UnreadyWorkload): StackFinding =>
   asNote("app", one.workload, describeUnreadyWorkload(one));
 
-/** An app that is down is no fault, so that `drift` opens no issue while its pod is replaced. */
-export const findAppTroubles = ({ apps }: ObservedStack): StackFinding[] =>
-  knownRows(apps?.unready).map((one) => ({
-    ...noteUnreadyWorkload(one),
-    severity: one.isDown ? "warning" : "note",
-  }));
+/**
+ * An app that is down is no fault, so that `drift` opens no issue while its pod is replaced. What
+ * an operator runs for one node is only a note while that node is down on purpose.
+ */
+export function findAppTroubles(stack: ObservedStack): StackFinding[] {
+  const resting = listNodesDownOnPurpose(stack);
+  return knownRows(stack.apps?.unready).map((one) => {
+    const isIntended = resting.some((node) => node === one.operatorNode);
+    return {
+      ...noteUnreadyWorkload(one),
+      severity: one.isDown && !isIntended ? "warning" : "note",
+    };
+  });
+}
+
+function listNodesDownOnPurpose({ members }: ObservedStack): string[] {
+  return knownRows(members)
+    .filter(
+      ({ state, condition }) =>
+        condition === "in maintenance" || ["draining", "drained", "stopped"].includes(state),
+    )
+    .map(({ name, hostName = name }) => hostName);
+}

@@ -151,6 +151,15 @@ test.each<[string, Record<string, object[]>, true | undefined]>([
   expect((await unreadyIn(lists)).map((one) => one.isDown)).toEqual([isDown]);
 });
 
+test("only the pinned workload of an operator belongs to a node", async () => {
+  const template = { spec: { nodeSelector: { "kubernetes.io/hostname": "kw2" } } };
+  const pinned = (one: { spec: object }) => ({ ...one, spec: { ...one.spec, template } });
+  const ofRook = (name: string) => workload(name, {}, ownedBy("CephCluster"));
+  const all = [pinned(ofRook("osd")), ofRook("mgr"), pinned(workload("web"))];
+  const found = await unreadyIn({ [DEPLOYMENTS]: all });
+  expect(found.map((one) => one.operatorNode)).toEqual(["kw2", undefined, undefined]);
+});
+
 test("ready pods may stay old", async () => {
   const sets = [workload("db", { readyReplicas: 1, updatedReplicas: 0 })];
   const lists = { "/apis/apps/v1/statefulsets": sets, [PODS]: [pod("db", READY)] };

@@ -452,3 +452,24 @@ test.each([
   });
   expect(findings.map(({ severity }) => severity)).toEqual(expected);
 });
+
+test.each([
+  [{ state: "drained" }, "kw2", "note"],
+  [{ state: "stopped", hostName: "second" }, "second", "note"],
+  [{ state: "unknown", condition: "in maintenance" }, "kw2", "note"],
+  [{ state: "ready" }, "kw2", "warning"],
+  [{ state: "drained" }, "kw1", "warning"],
+  [{ state: "drained" }, undefined, "warning"],
+])("kw2 is %j, and a workload for the node %s is down: a %s", (member, operatorNode, severity) => {
+  const stack = healthyStack();
+  set(knownRows(stack.members)[2], member);
+  const down = { workload: "osd", namespace: "a", state: "0 of 1", cause: "" };
+  knownRows(stack.apps?.unready).push({
+    ...down,
+    isDown: true,
+    ...(operatorNode && { operatorNode }),
+  });
+  const findings = listStackFindings(stack, Date.now());
+  expect(findings.filter(({ topic }) => topic === "app")).toMatchObject([{ severity }]);
+  expect(statusOf(stack).isFine).toBe(severity === "note");
+});
