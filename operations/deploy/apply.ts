@@ -1,12 +1,13 @@
 /** `pulumi-microvm apply`: runs `pulumi up` if the plan has not changed since its review. */
 import { ownCommand } from "../../contract/commands";
+import { plural } from "../../contract/plural";
 import { fetchBranchHead } from "../forge/api";
 import { findStackComment, mergedPullRequest } from "../forge/comments";
 import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/environment";
 import type { CommentMarker } from "../forge/marker";
 import { withJobLock } from "../lock/jobLock";
 import type { JobLockFlags } from "../lock/jobLock";
-import { diffReviewedPlan } from "../plan/hash";
+import { claimEntryKey, diffReviewedPlan } from "../plan/hash";
 import type { PlanHash } from "../plan/hash";
 import { askToTakeOverVms, allowVmTakeover } from "../plan/takeover";
 import type { OnPulumiStart } from "../pulumi/runner";
@@ -180,18 +181,27 @@ function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
 }
 
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
-  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged];
-  const { added, changed, removed, unnamed } = diffReviewedPlan(reviewed.entries, now, urns);
+  const claims = new Map(
+    (model.claimLosses ?? []).map((one) => [claimEntryKey(one), `the loss of the PVC ${one.name}`]),
+  );
+  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged, ...claims.keys()];
+  const { added, changed, removed, unnamed, unnamedClaims } = diffReviewedPlan(
+    reviewed.entries,
+    now,
+    urns,
+  );
   const list = (what: string, names: string[]): string[] =>
-    names.map((urn) => `  ${what}: ${urnLabel(urn)}`);
+    names.map((urn) => `  ${what}: ${claims.get(urn) ?? urnLabel(urn)}`);
   const gone =
     `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
     "neither in the site nor in the state";
+  const spared = `the loss of ${plural(unnamedClaims, "PVC")} that the comment names`;
   const details = [
     ...list("not reviewed", added),
     ...list("changed since", changed),
     ...list("no longer planned", removed),
     ...(unnamed === 0 ? [] : [gone]),
+    ...(unnamedClaims === 0 ? [] : [`  no longer planned: ${spared}`]),
   ];
   return [
     `The plan differs from the one of ${reviewed.place}: nothing was changed.`,

@@ -75,10 +75,16 @@ function lossesOf({ urn, isPushed, losses, released = [] }: Notice<"flux">): [st
   return isPushed && parts.length > 0 ? [[urn, parts.join(" ")]] : [];
 }
 
+/** Takes the place of a URN in the entry of a PVC. */
+export const claimEntryKey = ({ uid }: DeletedClaim): string => `PVC ${uid}`;
+
+/** No step has these words, so they identify the entries of PVCs in a comment. */
+const CLAIM_FATES = { erased: "erases", released: "releases" };
+
 /** Somebody may delete a PVC after the review. */
-const lossOfClaim = ({ name, uid, isErased }: DeletedClaim): [string, string] => [
-  `PVC ${name}`,
-  `${isErased ? "erases" : "releases"} ${uid}`,
+const lossOfClaim = (claim: DeletedClaim): [string, string] => [
+  claimEntryKey(claim),
+  claim.isErased ? CLAIM_FATES.erased : CLAIM_FATES.released,
 ];
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */
@@ -124,8 +130,11 @@ interface PlanDifference {
   removed: string[];
   /** How many more were removed. Their URNs are unknown, because a comment has only hashes. */
   unnamed: number;
+  /** How many losses of PVCs were removed. Their names are unknown too. */
+  unnamedClaims: number;
 }
 
+/** `urns`: those of the present plan, and the keys of its PVCs. */
 export function diffReviewedPlan(
   reviewed: Record<string, string>,
   now: PlanHash,
@@ -135,13 +144,17 @@ export function diffReviewedPlan(
   const named = (keys: string[]): string[] => keys.flatMap((key) => names.get(key) ?? []);
   const keys = Object.keys(now.entries);
   const removed = Object.keys(reviewed).filter((key) => now.entries[key] === undefined);
+  const unknown = removed.filter((key) => !names.has(key));
+  const fates = Object.values(CLAIM_FATES).map(short);
+  const unnamedClaims = unknown.filter((key) => fates.includes(reviewed[key] ?? "")).length;
   return {
     added: named(keys.filter((key) => reviewed[key] === undefined)),
     changed: named(
       keys.filter((key) => reviewed[key] !== undefined && reviewed[key] !== now.entries[key]),
     ),
     removed: named(removed),
-    unnamed: removed.filter((key) => !names.has(key)).length,
+    unnamed: unknown.length - unnamedClaims,
+    unnamedClaims,
   };
 }
 

@@ -1,6 +1,7 @@
 /** `apply`: what was reviewed is applied, and nothing else. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { NOTICES_FILE_ENV } from "../../../../contract/notices";
 import { END, logOf, said, step, urnOf } from "../plan/eventLog";
 import { KEY, forge, place, pulumiPreviews, run, ups, useStandIns, vm } from "../../cli/standIns";
 import type { Result } from "../../cli/standIns";
@@ -95,6 +96,31 @@ describe("apply", () => {
     const { code, out } = await run("apply");
     expect(code).toBe(4);
     expect(out).toContain("no longer planned: 1 of the changes in the comment, for resources that");
+  });
+
+  function previewLosesClaim(isErased: boolean): void {
+    const loss = { name: "shop/data", uid: "1", volume: "pvc-1", isErased, node: "kw1" };
+    const notice = JSON.stringify({ kind: "claimLoss", urn: urnOf("MicroVm", "kw1"), loss });
+    writeFileSync(place("before"), `[ $1 != preview ] || echo '${notice}' >"$${NOTICES_FILE_ENV}"`);
+  }
+
+  test("names a PVC that was deleted after the review", async () => {
+    await review();
+    previewLosesClaim(true);
+    const { code, out } = await run("apply");
+    expect(code).toBe(4);
+    expect(out).toContain("not reviewed: the loss of the PVC shop/data");
+  });
+
+  test("tells a PVC that has changed, or is no longer lost, from a resource", async () => {
+    previewLosesClaim(false);
+    await review();
+    previewLosesClaim(true);
+    expect((await run("apply")).out).toContain("changed since: the loss of the PVC shop/data");
+    writeFileSync(place("before"), "");
+    const { out } = await run("apply");
+    expect(out).toContain("no longer planned: the loss of 1 PVC that the comment names");
+    expect(out).not.toContain("neither in the site");
   });
 
   test.each([
