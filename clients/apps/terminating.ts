@@ -40,6 +40,8 @@ export interface TerminatingObject {
 export interface TerminatingClaim {
   /** NAMESPACE/NAME. */
   claim: string;
+  /** For messages, if the name has a secret variable of Flux. */
+  maskedClaim?: string;
   hasVolume: boolean;
   /** The names of the pods that hold it. */
   pods: string[];
@@ -70,7 +72,7 @@ export async function findTerminatingClaims(
   if (deleted.length === 0) return [];
   // Without the pods, each of these PVCs counts.
   const pods = (await listPods()) ?? [];
-  return deleted.flatMap((claim) => {
+  const stuck = deleted.flatMap((claim) => {
     const { namespace, name } = claim.metadata;
     const users = pods.filter(
       (pod) => pod.metadata.namespace === namespace && mountedClaims(pod).includes(name),
@@ -83,6 +85,20 @@ export async function findTerminatingClaims(
       pods: users.map(({ metadata }) => metadata.name),
     };
   });
+  return stuck.length === 0 ? [] : hideSecretNames(objects, stuck);
+}
+
+async function hideSecretNames(
+  objects: ObjectApi,
+  stuck: readonly TerminatingClaim[],
+): Promise<TerminatingClaim[]> {
+  const titles = stuck.map(({ claim, pods }) => ["PVC", claim, ...pods].join(" "));
+  const mask = await readSubstitutionMask(objects, titles);
+  return stuck.map((one) => ({
+    ...one,
+    ...(mask(one.claim) !== one.claim && { maskedClaim: mask(one.claim) }),
+    pods: one.pods.map(mask),
+  }));
 }
 
 /** `path` lists the objects of this kind in all namespaces. */

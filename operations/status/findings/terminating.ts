@@ -16,7 +16,7 @@ export function findDeletedClaims({ apps }: ObservedStack): StackFinding[] {
 }
 
 function judgeClaim(
-  { claim, hasVolume, pods }: TerminatingClaim,
+  { claim: title, maskedClaim: claim = title, hasVolume, pods }: TerminatingClaim,
   backup: ClaimBackup | undefined,
 ): StackFinding {
   const [namespace = "", name = ""] = claim.split("/");
