@@ -17,7 +17,7 @@ const secretData = z.record(z.string(), z.string()).default({});
  * be any word, so it is hidden only as a part of the names in `titles`. Takes at most two requests.
  */
 export async function readSubstitutionMask(
-  objects: ObjectApi,
+  objects: Pick<ObjectApi, "list">,
   titles: readonly string[],
 ): Promise<(text: string) => string> {
   const values = await readSecretVariables(objects);
@@ -27,7 +27,7 @@ export async function readSubstitutionMask(
   return secretMasker(values, names);
 }
 
-async function readSecretVariables(objects: ObjectApi): Promise<string[]> {
+async function readSecretVariables(objects: Pick<ObjectApi, "list">): Promise<string[]> {
   const kustomizations = await objects.list(KUSTOMIZATIONS_PATH, ONE_PAGE);
   const sources = kustomizations.flatMap(({ metadata, spec }) =>
     (substituting.safeParse(spec).data?.postBuild.substituteFrom ?? [])

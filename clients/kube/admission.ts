@@ -12,6 +12,7 @@ import type { Pod, PodOwner } from "./objects";
 /** `silent webhook`: the API server cannot call it. */
 export type AdmissionJudge = "webhook" | "silent webhook" | "Pod Security" | "quota" | "other";
 
+/** A message is whole, and can quote a secret variable of Flux. */
 export type Admission =
   /** Also if nothing would replace the pod. */
   | { verdict: "admitted" }
@@ -39,7 +40,6 @@ const ASSIGNED_FIELDS = [
 ];
 /** The labels that a StatefulSet adds to those of its template. */
 const IDENTITY_LABEL = /^(controller-revision-hash$|(statefulset|apps)\.kubernetes\.io\/)/;
-const MAX_MESSAGE = 500;
 
 const texts = z.record(z.string(), z.string()).default({});
 const podSpec = z.looseObject({
@@ -116,7 +116,7 @@ function asUnscheduled({ metadata, spec }: PodTemplate): PodTemplate {
 /** Kubernetes gives the kind of a refusal only in its message. `isCopy`: of the old pod. */
 function judgeFailure(error: ApiFailure, old: PodTemplate, isCopy: boolean): Admission {
   const said = error.message.replace(/^(pods "[^"]*" is forbidden|Internal error occurred): /, "");
-  const message = printable(redactRejectedValues(said)).slice(0, MAX_MESSAGE);
+  const message = printable(redactRejectedValues(said));
   const [, kind, webhook] = /^(failed calling|admission) webhook "([^"]+)"/.exec(said) ?? [];
   const refused = (by: AdmissionJudge): Admission => ({ verdict: "refused", by, message, webhook });
   const unknown: Admission = { verdict: "unknown", message };

@@ -64,6 +64,8 @@ export interface KubeApi {
   listDeletedClaims(): Promise<DeletedClaim[]>;
   askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission>;
   listPodWebhooks(): Promise<PodWebhook[]>;
+  /** Returns an empty list if the API does not have this kind. */
+  listObjects(path: string, query?: ListQuery): Promise<KubeObject[]>;
   /** By the name of the namespace. */
   namespaceLabels(): Promise<Map<string, KubeLabels>>;
   listBalancedServices(): Promise<LoadBalancerService[]>;
@@ -158,6 +160,10 @@ export class KubeClient implements KubeApi {
 
   listPodWebhooks(): Promise<PodWebhook[]> {
     return listPodWebhooks(new KubeRestClient(this.controllers, this.limits));
+  }
+
+  listObjects(path: string, query?: ListQuery): Promise<KubeObject[]> {
+    return new KubeRestClient(this.controllers, this.limits).list(path, query);
   }
 
   async namespaceLabels(): Promise<Map<string, KubeLabels>> {

@@ -3,12 +3,14 @@
  * for each controller.
  *
  * A dry run cannot show what happens once a webhook's own pods have ended. So two rules look at a
- * webhook that runs only on the nodes that go down:
- * - It works now, and must admit its own pod. Then it can never start again, which is a refusal.
+ * webhook that runs on the nodes that go down:
+ * - It works now, runs only there, and must admit its own pod. Then it can never start again, which
+ *   is a refusal.
  * - It is down now, and its own pod is admitted. Then the restart may repair it, so the pods that
- *   it refuses are only a warning.
+ *   it refuses are only a warning. One replica that answers again is enough.
  */
 import { takeReading } from "../../base/reading";
+import { readSubstitutionMask } from "../../clients/apps/secretValues";
 import type { Admission, AdmissionJudge } from "../../clients/kube/admission";
 import type { KubeApi } from "../../clients/kube/client";
 import { selects } from "../../clients/kube/objects";
@@ -22,7 +24,7 @@ import { podAppName, podName } from "./podRules";
 
 export type AdmissionApi = Pick<
   KubeApi,
-  "askForReplacement" | "listPodWebhooks" | "namespaceLabels"
+  "askForReplacement" | "listObjects" | "listPodWebhooks" | "namespaceLabels"
 >;
 
 export interface ReplacementFinding extends FaultAndRemedy {
@@ -40,6 +42,7 @@ interface Answer {
 }
 
 const NAMED = 5;
+const MAX_TEXT = 800;
 const GUIDE = `${DOCS}/cluster.md#pods-that-would-not-come-back`;
 
 const REMEDIES: Readonly<Record<Exclude<AdmissionJudge, "silent webhook">, string>> = {
@@ -66,10 +69,36 @@ export async function checkReplacements(
   const ending = webhooks.isRead
     ? await takeReading("the namespaces", findEndingWebhooks(api, known, pods))
     : webhooks;
-  return [
+  const findings = [
     ...groupByMessage(answers).flatMap((group) => findingOf(group, known, answers, pods)),
     ...(ending.isRead ? ending.value : [notChecked("unread", ending.part, ending.reason)]),
   ];
+  return findings.length === 0 ? [] : hideSecrets(api, findings, pods);
+}
+
+/** The name of an app, or a value that a policy quotes, can be a secret variable of Flux. */
+async function hideSecrets(
+  api: AdmissionApi,
+  findings: readonly ReplacementFinding[],
+  pods: readonly Pod[],
+): Promise<ReplacementFinding[]> {
+  const titles = pods.flatMap((pod) => [`App ${podAppName(pod)}`, `Pod ${podName(pod)}`]);
+  const reading = await takeReading(
+    "the secret variables of Flux",
+    readSubstitutionMask({ list: (path, query) => api.listObjects(path, query) }, titles),
+  );
+  if (!reading.isRead) {
+    const { part, reason } = reading;
+    const what = `a finding about new pods is hidden: ${part} were not read: ${reason}`;
+    return findings.map((one) => ({ ...one, what, remedy: "Repeat the command." }));
+  }
+  const mask = reading.value;
+  // A cut before the mask could leave a part of a secret.
+  return findings.map((one) => ({
+    ...one,
+    what: mask(one.what).slice(0, MAX_TEXT),
+    remedy: mask(one.remedy),
+  }));
 }
 
 async function ask(api: AdmissionApi, pod: Pod, owner: PodOwner): Promise<Answer> {
@@ -121,7 +150,7 @@ function outageRemedy(refused: Refused, webhook: PodWebhook | undefined): string
   return `Repair the webhook ${refused.webhook ?? ""}. If its app is gone, remove ${removal}`;
 }
 
-/** Whether all pods of the webhook end, and the API server admits their replacements. */
+/** Whether a pod of the webhook ends, and the API server admits its replacement. */
 function mayBeRepaired(
   { backends }: PodWebhook,
   answers: readonly Answer[],
@@ -133,7 +162,7 @@ function mayBeRepaired(
       ({ pod, admission }) => pod.owner?.uid === owner && admission.verdict === "admitted",
     );
   };
-  return backends.length > 0 && backends.every(isReplaced);
+  return backends.some(isReplaced);
 }
 
 /** Finds the webhooks that work now, and lose all their ready pods. */

@@ -263,6 +263,7 @@ export class ClusterStandIn implements MemberAccess {
     listVolumes: () => Promise.resolve([]),
     listDeletedClaims: () => Promise.resolve([]),
     askForReplacement: () => Promise.resolve({ verdict: "admitted" }),
+    listObjects: () => Promise.resolve([]),
     listPodWebhooks: () => Promise.resolve([]),
     namespaceLabels: () => Promise.resolve(new Map()),
     listBalancedServices: () => Promise.resolve([]),

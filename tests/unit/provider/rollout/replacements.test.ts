@@ -1,8 +1,10 @@
 /** What the answers to the dry runs mean for a step. tests/kube/endingPods has the real answers. */
 import { ProviderError } from "../../../../base/errors";
+import { KUSTOMIZATIONS_PATH } from "../../../../clients/flux/fluxObjects";
 import type { PodWebhook } from "../../../../clients/kube/podWebhooks";
 import { checkReplacements } from "../../../../provider/rollout/replacements";
 import type { AdmissionApi } from "../../../../provider/rollout/replacements";
+import { clusterWith } from "../../clients/apps/objects";
 import { pod } from "../clusterStandIns";
 
 const owned = (name: string, namespace: string) =>
@@ -20,6 +22,7 @@ async function findingsOf(webhook: Partial<PodWebhook>, more: Partial<AdmissionA
     askForReplacement: () => Promise.resolve({ verdict: "admitted" }),
     listPodWebhooks: () =>
       Promise.resolve([{ ...names, ...scope, backends: ready("hook"), ...webhook }]),
+    listObjects: () => Promise.resolve([]),
     namespaceLabels: () => Promise.resolve(new Map([["shop", { team: "shop" }]])),
     ...more,
   };
@@ -55,3 +58,52 @@ test.each(["askForReplacement", "listPodWebhooks", "namespaceLabels"])(
     ]);
   },
 );
+
+const refusing =
+  (by: "webhook" | "silent webhook", message: string): AdmissionApi["askForReplacement"] =>
+  ({ name }) =>
+    Promise.resolve(
+      name === "hook"
+        ? { verdict: "admitted" }
+        : { verdict: "refused", by, message, webhook: "a.org" },
+    );
+const OF_OTHERS = { objectSelector: only("other") };
+
+test.each([
+  ["warning", ["hook", "far"]],
+  ["refusal", ["far"]],
+  ["refusal", ["web", "far"]],
+  ["refusal", []],
+])("a %s if a silent webhook has the pods %j", async (weight, uids) => {
+  const askForReplacement = refusing("silent webhook", "timeout");
+  expect(await findingsOf({ backends: ready(...uids) }, { askForReplacement })).toEqual([
+    `${weight}: the API server refuses new pods of shop/web: timeout`,
+  ]);
+});
+
+describe("the secret variables of Flux", () => {
+  const token = "s3cret-".repeat(200);
+  const askForReplacement = refusing("webhook", `${token} is not allowed`);
+
+  test("are hidden in a name and in a long message", async () => {
+    const metadata = { name: "variables", namespace: "flux-system" };
+    const spec = { postBuild: { substituteFrom: [{ kind: "Secret", name: "variables" }] } };
+    const { objects } = clusterWith({
+      [KUSTOMIZATIONS_PATH]: [{ metadata, spec }],
+      "/api/v1/secrets": [{ metadata, data: { A: btoa("web"), B: btoa(token) } }],
+    });
+    const listObjects = (path: string) => objects.list(path);
+    expect(await findingsOf(OF_OTHERS, { askForReplacement, listObjects })).toEqual([
+      "refusal: the API server refuses new pods of shop/[secret]: [secret] is not allowed",
+    ]);
+  });
+
+  test("are read only for a finding, which loses its text if that fails", async () => {
+    const listObjects = jest.fn(() => Promise.reject(new ProviderError("deadline", "timed out")));
+    expect(await findingsOf(OF_OTHERS, { listObjects })).toEqual([]);
+    expect(listObjects).not.toHaveBeenCalled();
+    expect(await findingsOf(OF_OTHERS, { askForReplacement, listObjects })).toEqual([
+      expect.stringMatching(/^refusal: a finding about new pods is hidden: .*timed out$/),
+    ]);
+  });
+});
