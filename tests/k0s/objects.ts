@@ -48,6 +48,9 @@ export class Objects {
   /** What a controller does about a new object. */
   onCreate: (kind: string, object: KubeObject) => void = () => undefined;
 
+  /** What else happens when a pod goes. */
+  onEviction: () => void = () => undefined;
+
   all(kind: string): KubeObject[] {
     return this.kinds.get(kind) ?? [];
   }
@@ -113,6 +116,7 @@ export class Objects {
     const granted = { kind: "Status", status: "Success", code: 201 };
     if (isDryRun) return granted;
     this.evicted.push(name);
+    this.onEviction();
     this.remove("pods", name);
     if (controller === undefined || this.podRefusal !== undefined) return granted;
     const nodeName = this.nodeFor(String(fieldOf(object, "spec.nodeName")));

@@ -1,0 +1,47 @@
+/** Sweeps `status`: tests/sweep/sweep.ts. */
+import { statusCommand } from "../../../operations/status/command";
+import { RECIPIENT } from "../../remedies/cluster/common";
+import { members } from "../../remedies/cluster/site";
+import { addApp, addClaim, addK8up } from "../../sweep/apps";
+import { FACTS_BESIDE_THE_API } from "../../sweep/harmless";
+import { SweptSite } from "../../sweep/site";
+import type { Harmless } from "../../sweep/sweep";
+
+const SITE = { ...members("kc1", "kw1", "kw2"), "cluster.backup.recipients": [RECIPIENT] };
+
+const HARMLESS: Harmless[] = [FACTS_BESIDE_THE_API];
+
+async function healthySite(): Promise<SweptSite> {
+  const site = await SweptSite.of(SITE);
+  addClaim(site.machines, "shop/data", "kw1");
+  addApp(site.objects, "web", "kw1", "data");
+  addK8up(site.objects, "data");
+  return site;
+}
+
+const sweepStatus = (site: SweptSite) =>
+  site.sweep(
+    () => site.command((terminal, flags) => statusCommand(terminal, { ...flags, json: false })),
+    HARMLESS,
+  );
+
+test("a healthy site", async () => {
+  const { whole, violations } = await sweepStatus(await healthySite());
+  expect(whole).toMatchObject({ gains: expect.arrayContaining(["exit code 0"]) });
+  expect(violations).toEqual([]);
+});
+
+/** The sweep compares the lines, so one fault does not stand in for another. */
+test("a site with many faults", async () => {
+  const site = await healthySite();
+  const { machines, objects } = site;
+  machines.alarms.add("NOSPACE");
+  machines.disk("kw2").used = [90, 1];
+  machines.directories.clear();
+  objects.all("deployments")[0]!.status = { observedGeneration: 1, replicas: 1 };
+  const { whole, violations } = await sweepStatus(site);
+  for (const finding of [/alarm NOSPACE/, /kw2: its disk/, /missing on kw1/, /shop\/web: 0 of 1/]) {
+    expect(whole.text).toMatch(finding);
+  }
+  expect(violations).toEqual([]);
+});
