@@ -8,10 +8,12 @@
  */
 import { z } from "zod";
 import { FLUX_KIND_TABLE } from "../flux/view";
+import { holdsClaim } from "../kube/heldClaims";
 import { ONE_PAGE, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { parsePod } from "../kube/objects";
 import { shortReason } from "../kube/podWaitLimit";
-import { PV_API, listVolumeClaims, mountedClaims, pvcTitle } from "../kube/volumes";
+import { PV_API, listVolumeClaims, pvcTitle } from "../kube/volumes";
 import { readSubstitutionMask } from "./secretValues";
 
 const GRACE_MS = 5 * 60_000;
@@ -71,18 +73,18 @@ export async function findTerminatingClaims(
   const deleted = (await listVolumeClaims(objects)).filter(isDeleted);
   if (deleted.length === 0) return [];
   // Without the pods, each of these PVCs counts.
-  const pods = (await listPods()) ?? [];
+  const pods = ((await listPods()) ?? []).map(parsePod);
   const stuck = deleted.flatMap((claim) => {
-    const { namespace, name } = claim.metadata;
-    const users = pods.filter(
-      (pod) => pod.metadata.namespace === namespace && mountedClaims(pod).includes(name),
-    );
-    const isGoing = users.length > 0 && users.every(isDeleted) && !isOverdue(claim, now);
+    const name = pvcTitle(claim.metadata);
+    const owner = claim.metadata.ownerReferences.find(({ controller }) => controller === true)?.uid;
+    const holders = pods.filter((pod) => holdsClaim(pod, { name, owner }));
+    const areEnding = holders.length > 0 && holders.every(({ isTerminating }) => isTerminating);
+    const isGoing = areEnding && !isOverdue(claim, now);
     if (isGoing) return [];
     return {
-      claim: pvcTitle(claim.metadata),
+      claim: name,
       hasVolume: claim.spec.volumeName !== "",
-      pods: users.map(({ metadata }) => metadata.name),
+      pods: holders.map((pod) => pod.name),
     };
   });
   return stuck.length === 0 ? [] : hideSecretNames(objects, stuck);

@@ -19,6 +19,7 @@ import type { PodWebhook } from "./podWebhooks";
 import { excludesStoppingNodes } from "./servicePools";
 import { listLoadBalancers } from "./services";
 import type { LoadBalancerService } from "./services";
+import { retainHeldVolumes } from "./heldClaims";
 import { listDeletedClaims, listPersistentVolumes, patchObject } from "./volumes";
 import type { PersistentVolume } from "./volumes";
 
@@ -62,6 +63,8 @@ export interface KubeApi {
   listVolumes(): Promise<PersistentVolume[]>;
   /** The PVCs that have a volume, and are being deleted. */
   listDeletedClaims(): Promise<DeletedClaim[]>;
+  /** Retains the volumes of those that the pods of the node hold, and returns these PVCs. */
+  retainVolumesHeldOn(node: string): Promise<DeletedClaim[]>;
   askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission>;
   listPodWebhooks(): Promise<PodWebhook[]>;
   /** Returns an empty list if the API does not have this kind. */
@@ -152,6 +155,11 @@ export class KubeClient implements KubeApi {
 
   listDeletedClaims(): Promise<DeletedClaim[]> {
     return listDeletedClaims(new KubeRestClient(this.controllers, this.limits));
+  }
+
+  async retainVolumesHeldOn(node: string): Promise<DeletedClaim[]> {
+    const objects = new KubeRestClient(this.controllers, this.limits);
+    return retainHeldVolumes(objects, await this.listPods(node));
   }
 
   askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission> {

@@ -209,8 +209,10 @@ export interface Pod {
   owner?: PodOwner;
   /** Absent: it is not scheduled. */
   node?: string;
-  /** The names of its PVCs. This field and the next three are absent if it has none. */
+  /** The names of its PVCs. This field and the next four are absent if it has none. */
   claims?: string[];
+  /** The PVCs of its generic ephemeral volumes, until the kubelet is done with the pod. */
+  ephemeralClaims?: string[];
   nodeSelector?: KubeLabels;
   /** The required terms. A node must meet one of them. */
   nodeAffinity?: z.infer<typeof nodeTerm>[];
@@ -225,6 +227,7 @@ export interface Pod {
 const some = <Shape extends z.ZodRawShape>(shape: Shape) => z.object(shape).partial();
 
 const objectMeta = some({
+  deletionGracePeriodSeconds: z.number(),
   namespace: z.string(),
   name: z.string(),
   uid: z.string(),
@@ -279,6 +282,7 @@ const pod = some({
       z.object({
         name: z.string(),
         emptyDir: z.unknown().optional(),
+        ephemeral: z.unknown().optional(),
         persistentVolumeClaim: z.object({ claimName: z.string() }).optional(),
       }),
     ),
@@ -296,6 +300,10 @@ export function parsePod(object: unknown): Pod {
   const { metadata, spec, status } = pod.parse(object);
   const owner = metadata?.ownerReferences?.find(({ controller }) => controller === true);
   const claims = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+  const isShutDown = metadata?.deletionGracePeriodSeconds === 0;
+  const ephemeralClaims = (spec?.volumes ?? [])
+    .filter(({ ephemeral }) => ephemeral !== undefined && !isShutDown)
+    .map(({ name }) => `${metadata?.name ?? ""}-${name}`);
   const nodeAffinity = spec?.affinity?.nodeAffinity?.[REQUIRED]?.nodeSelectorTerms;
   const antiAffinity = spec?.affinity?.podAntiAffinity?.[REQUIRED];
   const { finalizers } = deletableOf(metadata);
@@ -322,6 +330,7 @@ export function parsePod(object: unknown): Pod {
     ...(owner !== undefined && { owner: ownerOf(owner) }),
     ...(spec?.nodeName !== undefined && { node: spec.nodeName }),
     ...(claims.length > 0 && { claims }),
+    ...(ephemeralClaims.length > 0 && { ephemeralClaims }),
     ...(spec?.nodeSelector !== undefined && { nodeSelector: spec.nodeSelector }),
     ...(nodeAffinity !== undefined && { nodeAffinity }),
     ...(antiAffinity !== undefined && { antiAffinity }),

@@ -22,7 +22,13 @@ const metadata = z.looseObject({
   labels: z.record(z.string(), z.string()),
   annotations: z.record(z.string(), z.string()),
   ownerReferences: z
-    .array(z.looseObject({ kind: z.string(), controller: z.boolean().optional() }))
+    .array(
+      z.looseObject({
+        kind: z.string(),
+        uid: z.string().optional(),
+        controller: z.boolean().optional(),
+      }),
+    )
     .default([]),
   managedFields: z.array(z.looseObject({ manager: z.string().optional() })).default([]),
   creationTimestamp: text,

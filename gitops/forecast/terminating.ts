@@ -6,13 +6,15 @@
  * The commit deletes nothing, but it loses data.
  */
 import { keepDeletedClaimRemedy } from "../../clients/kube/deletedClaims";
+import { holdsClaim } from "../../clients/kube/heldClaims";
+import { parsePod } from "../../clients/kube/objects";
 import { errorText } from "../../contract/errors";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { listAt, textAt, textsAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { kubeKey, labelOf, objectLabel } from "../tree/objects";
-import { isEphemeralPvc, mountsPvc } from "./claims";
+import { isEphemeralPvc } from "./claims";
 import { installedManifests } from "./dependents";
 import type { FluxDraft, TouchedObject } from "./draft";
 import { HELM_RELEASE, NAMESPACE_KIND, PVC_KIND, idOf, isDataKind, isKind } from "./inventory";
@@ -66,11 +68,10 @@ async function listHeldPvcs({ live }: FluxDraft): Promise<JsonMap[]> {
   const deleted = all.filter((claim) => isBeingDeleted(claim) && !isEphemeralPvc(claim));
   if (deleted.length === 0) return [];
   const pods = await read(POD_KIND, "whole", "the pods of Terminating PVCs");
-  const staying = pods.filter((pod) => !isBeingDeleted(pod));
-  return deleted.filter((claim) => {
-    const { namespace, name } = kubeKey(claim);
-    return staying.some((pod) => kubeKey(pod).namespace === namespace && mountsPvc(pod, name));
-  });
+  const staying = pods.map(parsePod).filter(({ isTerminating }) => !isTerminating);
+  return deleted.filter((claim) =>
+    staying.some((pod) => holdsClaim(pod, { name: labelOf(claim) })),
+  );
 }
 
 /** Finds a changed object in the namespace, or a changed release that has objects there. */

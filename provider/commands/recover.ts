@@ -9,6 +9,7 @@ import type { Context } from "../lifecycle/resource";
 import { probeAndLeaveCluster } from "../resources/k0sNode/leave";
 import { retryWhileLate } from "../resources/shared/slots";
 import { readKeptK0sData } from "../resources/k0sCluster/keptData";
+import { keepVolumesOfLostNode } from "../rollout/endingPods";
 import { isRestoreBegun } from "./restore";
 import { probeLanAddresses } from "../resources/shared/lan";
 
@@ -82,7 +83,9 @@ export async function removeLostMembers(
   const objects = new KubeRestClient(cluster, context);
   for (const { name, hostName = name } of lost.filter(({ role }) => isWorker(role))) {
     context.status(`removing the lost node ${hostName} and its pods`);
-    await (await cluster.api(context)).deleteNode(hostName);
+    const api = await cluster.api(context);
+    await keepVolumesOfLostNode(context, api, hostName);
+    await api.deleteNode(hostName);
     const fieldSelector = `spec.nodeName=${hostName}`;
     for (const pod of await objects.list("/api/v1/pods", { fieldSelector })) {
       await objects.delete(podApiPath(pod), pod.metadata.uid, 0);

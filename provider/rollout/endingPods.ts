@@ -9,6 +9,7 @@ import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import type { KubeApi } from "../../clients/kube/client";
 import { keepDeletedClaimRemedy } from "../../clients/kube/deletedClaims";
+import { describeRetainedClaim, holdsClaim } from "../../clients/kube/heldClaims";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import { isClaimLossConfirmed } from "../../contract/confirmation";
 import type { ConfirmedLosses } from "../../contract/confirmation";
@@ -60,10 +61,8 @@ export async function findClaimLosses(
   if (deleted.length === 0) return [];
   const losses = shutdown.nodes.map(async (node) => {
     const pods = await listEndingPods(api, shutdown, node);
-    const held = pods.flatMap(({ namespace, claims = [] }) =>
-      claims.map((claim) => `${namespace}/${claim}`),
-    );
-    return deleted.flatMap((one) => (held.includes(one.name) ? { ...one, node: node.name } : []));
+    const held = deleted.filter((claim) => pods.some((pod) => holdsClaim(pod, claim)));
+    return held.map((claim) => ({ ...claim, node: node.name }));
   });
   return distinctClaimLosses((await Promise.all(losses)).flat());
 }
@@ -78,6 +77,19 @@ export async function requireConfirmedClaimLosses(
   const losses = await findClaimLosses(api, shutdown);
   const unlisted = losses.filter((one) => !isClaimLossConfirmed(confirmation, one));
   if (unlisted.length > 0) throw unconfirmedClaimLosses(unlisted);
+}
+
+/**
+ * Retains the volumes of the Terminating PVCs that the pods of a lost node hold, and says so. These
+ * pods have ended, so no plan asks for them. But their objects keep the PVCs until the node goes.
+ */
+export async function keepVolumesOfLostNode(
+  call: Call,
+  api: Pick<KubeApi, "retainVolumesHeldOn">,
+  node: string,
+): Promise<void> {
+  const held = await api.retainVolumesHeldOn(node);
+  for (const claim of held) warnCall(call, describeRetainedClaim(claim));
 }
 
 export const unconfirmedClaimLosses = (losses: readonly ClaimLoss[]): UnconfirmedLoss =>

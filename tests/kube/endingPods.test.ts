@@ -5,18 +5,21 @@
 import type { Server } from "node:net";
 import { errorText } from "../../base/errors";
 import { KubeRestClient } from "../../clients/kube/objectClient";
-import { pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
+import { getPersistentVolume, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import type { JsonMap } from "../../gitops/tree/json";
-import { reattachVolume } from "../../operations/backups/volumes/reattach";
+import { reattachSiblings, reattachVolume } from "../../operations/backups/volumes/reattach";
 import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
+import { startClaimEmpty } from "../../operations/recover/cluster/emptyClaim";
+import { removeLostMembers } from "../../provider/commands/recover";
 import {
   findClaimLosses,
   findReplacementObstacles,
   requirePodsMayEnd,
 } from "../../provider/rollout/endingPods";
 import { node } from "../unit/provider/clusterStandIns";
+import { contextOf } from "../unit/provider/context";
 import { limits, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 import { refusingWebhook, webhookClient } from "./refusals";
@@ -307,6 +310,85 @@ describe("a PVC that is being deleted", () => {
     await storage.awaitRelease(volume);
     await reattach(claim);
     await expectKept(claim, volume);
+  });
+
+  /** Runs a pod with two PVCs, and deletes the second one. */
+  async function runWithSibling(name: string) {
+    const claim = { namespace, name };
+    const sibling = { namespace, name: `${name}-db` };
+    const mounts = [claim, sibling].map((one) => ({
+      name: one.name,
+      persistentVolumeClaim: { claimName: one.name },
+    }));
+    await storage.apply(claimOf(claim));
+    await storage.apply(claimOf(sibling));
+    await storage.apply(replicaSetOf(claim, podSpec(...mounts)));
+    return { claim, sibling, siblingVolume: await deleteInUse(sibling) };
+  }
+
+  test("a sibling survives the reattach of another PVC of its pod, and follows it", async () => {
+    const { claim, sibling, siblingVolume } = await runWithSibling("pair");
+    const volume = await deleteInUse(claim);
+    const status = jest.fn();
+    const first = await reattach(claim, { status });
+    await storage.awaitRelease(siblingVolume);
+    expect(storage.fileIn(siblingVolume)).toBe("orders");
+    expect(status.mock.calls.join()).toMatch(`reattach ${siblingVolume}`);
+    const dialog = { confirm: () => Promise.reject(new Error("asked again")), status };
+    const all = await reattachSiblings(cluster.access, limits(), dialog, first);
+    expect(all).toMatchObject([{ volume }, { volume: siblingVolume, isBound: true }]);
+    await expectKept(claim, volume);
+    await expectKept(sibling, siblingVolume);
+  });
+
+  test("a sibling survives when its pod gets another volume, as in a restore", async () => {
+    const former = { namespace, name: "restored" };
+    await storage.apply(claimOf(former));
+    const volume = await storage.write(former, "orders");
+    const spec = { persistentVolumeReclaimPolicy: "Retain" };
+    await storage.objects.patch(`/api/v1/persistentvolumes/${volume}`, { spec });
+    await storage.deleteClaim(former);
+    const { claim, sibling, siblingVolume } = await runWithSibling("restored");
+    await reattach(claim);
+    await storage.awaitRelease(siblingVolume);
+    expect(storage.fileIn(siblingVolume)).toBe("orders");
+    await reattach(sibling);
+    await expectKept(sibling, siblingVolume);
+  });
+
+  test("a sibling survives when recover starts another PVC of its pod empty", async () => {
+    const { claim, sibling, siblingVolume } = await runWithSibling("emptied");
+    const { objects } = storage;
+    const lost = await soon("its volume", async () =>
+      getPersistentVolume(objects, await storage.volumeOf(claim)),
+    );
+    await startClaimEmpty(
+      { api: cluster.access, objects, call: call(), podStartMs: 0 },
+      claim,
+      lost,
+    );
+    await storage.awaitRelease(siblingVolume);
+    expect(storage.fileIn(siblingVolume)).toBe("orders");
+    await reattach(sibling);
+    expect(await storage.volumeOf(sibling)).toBe(siblingVolume);
+  });
+
+  test("its volume survives when recover removes its pod from a lost node", async () => {
+    const claim = { namespace, name: "stranded" };
+    await storage.apply(claimOf(claim));
+    const volume = await storage.write(claim, "orders");
+    const data = { name: "data", persistentVolumeClaim: { claimName: claim.name } };
+    const spec = { ...podSpec(data), nodeName: "lost" };
+    await storage.apply({ apiVersion: "v1", kind: "Pod", metadata: claim, spec });
+    await storage.delete(pvcApiPath(claim));
+    const context = { ...contextOf("urn"), status: jest.fn() };
+    jest.spyOn(context.pool, "cluster").mockReturnValue(cluster.access);
+    await removeLostMembers(context, [
+      { name: "lost", host: "h", address: "192.0.2.2", role: "worker", data: "no" },
+    ]);
+    await storage.awaitRelease(volume);
+    expect(storage.fileIn(volume)).toBe("orders");
+    expect(context.status.mock.calls.join()).toMatch(`reattach ${volume}`);
   });
 
   test("reattach keeps the data of a StatefulSet, whose replacement is admitted", async () => {

@@ -264,6 +264,10 @@ function describeRestore(
   return {
     words: { good: `${count} restored, and each app is ready.`, done: `${count} restored` },
     planned: planToAttach(restored),
+    // An app cannot start while one of its PVCs waits for `reattach`.
+    hasWaited: restored
+      .flatMap(({ siblings }) => siblings)
+      .some(({ name }) => !restored.some(({ claim }) => claim === name)),
     failures: failed === 0 ? [] : [asFault("data", "the restore", what)],
   };
 }

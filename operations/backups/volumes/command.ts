@@ -6,6 +6,7 @@ import { list } from "../../../contract/plural";
 import { isVolumeDataGone } from "../../../observation/apps";
 import { takeBaseline } from "../../ending/baseline";
 import { planToAttach } from "../../ending/compare";
+import type { ClaimChange, PlannedEffects } from "../../ending/compare";
 import { endCommand } from "../../ending/ending";
 import type { Ending } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
@@ -16,7 +17,7 @@ import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { adoptVolumeDirectory, findAdoption } from "./adoption";
-import { reattachVolume } from "./reattach";
+import { reattachSiblings, reattachVolume } from "./reattach";
 import type { PodUsingPvc, ReattachResult } from "./reattach";
 
 export interface ReattachFlags extends StackFlags {
@@ -50,11 +51,12 @@ export function reattachCommand(
     const request = { name, confirm, isDataGone, status: context.status };
     const done = await withClusterApi(context, name, async (api) => {
       const adoption = await findAdoption(context, name, flags.claim);
-      return adoption
-        ? adoptVolumeDirectory(api, context, adoption, request)
-        : reattachVolume(api, context, request);
+      const first = adoption
+        ? await adoptVolumeDirectory(api, context, adoption, request)
+        : await reattachVolume(api, context, request);
+      return reattachSiblings(api, context, request, first);
     });
-    return endCommand(site, { ...describeResult(stack, done), before });
+    return endCommand(site, { ...describeResults(stack, done), before });
   });
 }
 
@@ -70,20 +72,35 @@ function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boo
   return [`${first} These pods restart:`, ...lines].join("\n");
 }
 
-function describeResult(stack: string, result: ReattachResult): Omit<Ending, "before"> {
-  const { volume, size, claim, isBound, replaced } = result;
-  if (!isBound) {
-    const done = `The volume ${volume} is reserved for the next claim ${claim} of ${stack}`;
-    const next =
-      `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
-      `for more than ${size} or for other access modes, repeat this command then.`;
-    const planned = { isClaimChangePlanned: (one: string): boolean => one === claim };
-    return { words: { good: `${done}.`, done }, details: [next], planned };
-  }
-  const done = `The claim ${claim} of ${stack} has the volume ${volume} (${size})`;
+function describeResults(
+  stack: string,
+  results: readonly ReattachResult[],
+): Omit<Ending, "before"> {
+  const done = results.map((result) => describeOutcome(stack, result)).join(". ");
+  const reserved = results.filter(({ isBound }) => !isBound).map(({ claim }) => claim);
+  const bound = results.filter(({ isBound }) => isBound);
+  const attached: PlannedEffects = bound.length === 0 ? {} : planToAttach(bound);
+  const isClaimChangePlanned = (claim: string, change: ClaimChange): boolean =>
+    reserved.includes(claim) || attached.isClaimChangePlanned?.(claim, change) === true;
   return {
     words: { good: `${done}.`, done },
-    details: replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`],
-    planned: planToAttach([result]),
+    details: results.flatMap(describeDetails),
+    planned: { ...attached, isClaimChangePlanned },
   };
+}
+
+const describeOutcome = (
+  stack: string,
+  { volume, size, claim, isBound }: ReattachResult,
+): string =>
+  isBound
+    ? `The claim ${claim} of ${stack} has the volume ${volume} (${size})`
+    : `The volume ${volume} is reserved for the next claim ${claim} of ${stack}`;
+
+function describeDetails({ size, isBound, replaced }: ReattachResult): string[] {
+  if (isBound) return replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`];
+  return [
+    `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
+      `for more than ${size} or for other access modes, repeat this command then.`,
+  ];
 }

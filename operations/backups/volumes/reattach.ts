@@ -12,21 +12,24 @@
  * A claim that is being deleted, and that only its pods hold, gets its own volume again. That
  * volume is retained first. Then the claim is saved on it, the pods end, and step 2 follows.
  *
+ * The pods may hold other claims that are being deleted. Their volumes are retained first too.
+ *
  * Each round reads the cluster and takes the next step. So a repeated command continues, and a
  * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
  *
  * After the question, a round goes on only with the objects that it has listed. Each deletion names
  * the UID that the round has checked, so the API server refuses it for any other object.
  */
-import { z } from "zod";
 import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { RetryAttempt, Limits } from "../../../base/wait";
 import { isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
+import { describeRetainedClaim, holdsClaim } from "../../../clients/kube/heldClaims";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
+import { parsePod } from "../../../clients/kube/objects";
+import type { Pod } from "../../../clients/kube/objects";
 import {
-  mountedClaims,
   pvcApiPath,
   pvcTitle,
   claimsApiPath,
@@ -43,6 +46,7 @@ import {
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
+import type { DeletedClaim } from "../../../contract/deletedClaims";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { setRetainPolicy } from "../../../clients/kube/retain";
 import {
@@ -57,11 +61,15 @@ import {
 import {
   BOUND_BY_CONTROLLER,
   REATTACHED,
+  SAVED_CLAIM,
+  formerClaimOf,
   savedClaimOf,
   statesItsVolume,
+  toOwnerlessClaim,
   toSavedClaim,
 } from "./savedClaim";
 import type { SavedClaim } from "./savedClaim";
+import { keepSiblingClaims } from "./siblings";
 
 const pauseMs = ({ count }: RetryAttempt): number => Math.min(20 * count, 2000);
 /** How long one step may take. A pod can have a long grace period. */
@@ -99,6 +107,8 @@ export interface ReattachResult {
   isBound: boolean;
   /** The volumes that the claim had in between. They are retained. */
   replaced: string[];
+  /** The other claims of its pods that were being deleted. Their volumes are retained. */
+  siblings: DeletedClaim[];
 }
 
 export async function reattachVolume(
@@ -123,6 +133,24 @@ export async function reattachVolume(
   return new Reattachment(api, limits, request, volume).run();
 }
 
+/** Reattaches the siblings of a result too, because its pods need them. Returns all results. */
+export async function reattachSiblings(
+  api: KubeRequestSender,
+  limits: Limits,
+  request: Omit<ReattachRequest, "name">,
+  first: ReattachResult,
+): Promise<ReattachResult[]> {
+  const results = [first];
+  // The loop also visits the results that it adds.
+  for (const { siblings } of results) {
+    for (const { volume } of siblings) {
+      if (results.some((one) => one.volume === volume)) continue;
+      results.push(await reattachVolume(api, limits, { ...request, name: volume }));
+    }
+  }
+  return results;
+}
+
 /**
  * The volume that a name means. A repeated command gets the same one again, and does not give the
  * claim the empty volume that it has just replaced. `deleted`: the UIDs of the claims that are
@@ -142,7 +170,9 @@ function choosePvToAttach(
   const { name: own, annotations, creationTimestamp } = current.metadata;
   const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
   const others = released.filter((one) => !replaced.includes(one));
-  if (deleted.includes(current.spec.claimRef.uid)) return requireOnePv([current, ...others], name);
+  // The claim of a sibling may be gone already, while its volume still counts as bound.
+  const isLosingClaim = deleted.includes(current.spec.claimRef.uid) || SAVED_CLAIM in annotations;
+  if (isLosingClaim) return requireOnePv([current, ...others], name);
   // A restore makes the newest volume. The command then undoes that restore.
   const undoesRestore =
     RESTORED_SNAPSHOT in annotations &&
@@ -152,15 +182,10 @@ function choosePvToAttach(
   return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
 
-const podSchema = z.object({
-  metadata: z.object({
-    name: z.string(),
-    uid: z.string(),
-    ownerReferences: z
-      .array(z.object({ uid: z.string(), controller: z.boolean().optional() }))
-      .default([]),
-  }),
-  spec: z.object({ nodeName: z.string().optional() }),
+const toPodUsingPvc = ({ name, uid, owner }: Pod): PodUsingPvc => ({
+  name,
+  uid,
+  controller: owner?.uid,
 });
 
 /** What one round has read. */
@@ -175,7 +200,7 @@ interface Found {
 interface Listed {
   volume: PersistentVolume;
   claim: KubePvc;
-  pods: readonly PodUsingPvc[];
+  pods: readonly Pod[];
 }
 
 /** What the next round waits for. Undefined: nothing is left to do. */
@@ -188,6 +213,7 @@ class Reattachment {
   private listed: Listed | undefined;
   /** The listed claim is deleted. Its owner may make a successor, with new pods. */
   private isClaimDeleted = false;
+  private readonly siblings: DeletedClaim[] = [];
 
   constructor(
     api: KubeRequestSender,
@@ -227,6 +253,7 @@ class Reattachment {
       replaced: others
         .filter(({ metadata }) => metadata.annotations[REPLACED_BY] === name)
         .map(({ metadata }) => metadata.name),
+      siblings: this.siblings,
     };
   }
 
@@ -262,6 +289,7 @@ class Reattachment {
     const isReady = await this.reserve(found, isReplaced ? toSavedClaim(claim) : undefined);
     if (!isReady) return "waiting for Kubernetes to reserve the volume";
     if (claim === undefined) return this.createClaim(volume);
+    await this.keepSiblings(pods);
     if (isReplaced) return this.deleteClaim(claim, pods);
     if (claim.spec.volumeName === "") await this.pointAtVolume(claim);
     return "waiting for Kubernetes to bind the claim";
@@ -278,12 +306,11 @@ class Reattachment {
     this.requireAsListed(found);
     refuseUnfit(found, this.claimName);
     const pods = await this.listPods();
+    await this.keepSiblings(pods);
     if (pods.length > 0 && this.listed === undefined) return this.ask({ volume, claim, pods });
     this.requireListedPods(pods);
-    // The deletion of an owner may be the cause, and would delete the new claim too.
-    const ownerless = { ...claim, metadata: { ...claim.metadata, ownerReferences: [] } };
     const { resourceVersion, annotations } = volume.metadata;
-    const saved = JSON.stringify(toSavedClaim(ownerless));
+    const saved = JSON.stringify(toOwnerlessClaim(claim));
     if (annotations[PV_REATTACHING] !== saved) {
       const metadata = { resourceVersion, annotations: { [PV_REATTACHING]: saved } };
       await patchObject(this.objects, pvApiPath(volume), { metadata });
@@ -294,7 +321,7 @@ class Reattachment {
   /** Changes nothing, because what this round has read is stale after the answer. */
   private async ask(listed: Listed): Promise<Waiting> {
     const isOwn = listed.claim.spec.volumeName === this.name;
-    await this.request.confirm(pvcTitle(this.claimName), listed.pods, isOwn);
+    await this.request.confirm(pvcTitle(this.claimName), listed.pods.map(toPodUsingPvc), isOwn);
     this.listed = listed;
     this.isClaimDeleted = listed.claim.metadata.deletionTimestamp !== undefined;
     return "reading the claim again";
@@ -316,12 +343,12 @@ class Reattachment {
   }
 
   /** Throws for a pod that was not listed, unless it replaces one that this command has deleted. */
-  private requireListedPods(pods: readonly PodUsingPvc[]): void {
-    const isListed = ({ uid, controller }: PodUsingPvc): boolean =>
+  private requireListedPods(pods: readonly Pod[]): void {
+    const isListed = ({ uid, owner }: Pod): boolean =>
       (this.listed?.pods ?? []).some(
         (one) =>
           one.uid === uid ||
-          (this.isClaimDeleted && controller !== undefined && one.controller === controller),
+          (this.isClaimDeleted && owner !== undefined && one.owner?.uid === owner.uid),
       );
     const other = pods.find((one) => !isListed(one));
     if (other === undefined) return;
@@ -331,18 +358,19 @@ class Reattachment {
     );
   }
 
-  /** The pods with a node that use the claim. */
-  private async listPods(): Promise<PodUsingPvc[]> {
-    const { namespace, name } = this.claimName;
-    return (await this.objects.list(`/api/v1/namespaces/${namespace}/pods`))
-      .filter((pod) => mountedClaims(pod).includes(name))
-      .map((one) => podSchema.parse(one))
-      .filter(({ spec }) => spec.nodeName !== undefined)
-      .map(({ metadata }) => ({
-        name: metadata.name,
-        uid: metadata.uid,
-        controller: metadata.ownerReferences.find(({ controller }) => controller === true)?.uid,
-      }));
+  /** The pods that keep the claim from going. */
+  private async listPods(): Promise<Pod[]> {
+    const all = await this.objects.list(`/api/v1/namespaces/${this.claimName.namespace}/pods`);
+    return all.map(parsePod).filter((pod) => holdsClaim(pod, { name: pvcTitle(this.claimName) }));
+  }
+
+  /** Must come before the pods are deleted. Names each sibling once. */
+  private async keepSiblings(pods: readonly Pod[]): Promise<void> {
+    for (const sibling of await keepSiblingClaims(this.objects, this.claimName, pods)) {
+      if (this.siblings.some(({ uid }) => uid === sibling.uid)) continue;
+      this.siblings.push(sibling);
+      this.request.status(describeRetainedClaim(sibling));
+    }
   }
 
   private async retainVolumeOf(claim: KubePvc): Promise<void> {
@@ -365,7 +393,7 @@ class Reattachment {
       isReservedByReattach(one) && pvcTitle(one.spec.claimRef) === pvcTitle(this.claimName);
     const rivals = others.filter(isRival);
     const stored = [volume, ...rivals].map(savedClaimOf).find(Boolean);
-    const text = JSON.stringify(saved ?? stored ?? {});
+    const text = JSON.stringify(saved ?? stored ?? formerClaimOf(volume) ?? {});
     const { resourceVersion, annotations } = volume.metadata;
     const isCurrent = isPvReserved(volume) && annotations[PV_REATTACHING] === text;
     if (!isCurrent) {
@@ -388,7 +416,7 @@ class Reattachment {
     return isCurrent && volume.status.phase === "Available";
   }
 
-  private async deleteClaim({ metadata }: KubePvc, pods: readonly PodUsingPvc[]): Promise<Waiting> {
+  private async deleteClaim({ metadata }: KubePvc, pods: readonly Pod[]): Promise<Waiting> {
     if (metadata.deletionTimestamp === undefined) {
       await this.objects.delete(pvcApiPath(metadata), metadata.uid);
     }
@@ -445,6 +473,7 @@ class Reattachment {
     const hadOther = pvsNamed(others, pvcTitle(this.claimName)).length > 0;
     const annotations = {
       [PV_REATTACHING]: null,
+      [SAVED_CLAIM]: null,
       [REATTACHED]: "true",
       ...(hadOther && { [CLAIM_DATA_SINCE]: claim.metadata.creationTimestamp }),
     };

@@ -41,3 +41,13 @@ export const savedClaimOf = ({ metadata }: PersistentVolume): SavedClaim | undef
 /** Whether the manifest of the claim has `volumeName`. Flux would undo a change of it. */
 export const statesItsVolume = ({ metadata: { annotations }, spec }: KubePvc): boolean =>
   spec.volumeName !== "" && !(BOUND_BY_CONTROLLER in annotations) && !(REATTACHED in annotations);
+
+/** Annotates a volume with the claim that it loses, so that a later command can create it. */
+export const SAVED_CLAIM = "pulumi-microvm/saved-claim";
+
+export const formerClaimOf = ({ metadata }: PersistentVolume): SavedClaim | undefined =>
+  fromJson(savedClaimSchema, metadata.annotations[SAVED_CLAIM]);
+
+/** Saves a deleted claim. The deletion of an owner may be the cause, and would delete it again. */
+export const toOwnerlessClaim = (claim: KubePvc): SavedClaim =>
+  toSavedClaim({ ...claim, metadata: { ...claim.metadata, ownerReferences: [] } });

@@ -2,6 +2,8 @@
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { isConflict } from "../../../clients/kube/failure";
+import { describeRetainedClaim } from "../../../clients/kube/heldClaims";
+import { parsePod } from "../../../clients/kube/objects";
 import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import {
   claimsApiPath,
@@ -12,13 +14,11 @@ import {
   mountedClaims,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { fromJson } from "../../../contract/json";
 import { setRetainPolicy } from "../../../clients/kube/retain";
 import type { ClaimWork } from "../../backups/claims/pods";
-import { savedClaimSchema, toSavedClaim } from "../../backups/volumes/savedClaim";
+import { SAVED_CLAIM, formerClaimOf, toSavedClaim } from "../../backups/volumes/savedClaim";
+import { keepSiblingClaims } from "../../backups/volumes/siblings";
 
-/** Annotates a lost volume with its claim, so that a repeated command can create that again. */
-const SAVED_CLAIM = "pulumi-microvm/saved-claim";
 const STEP_SECONDS = 600;
 
 /** Makes the claim again without its lost volume, which is retained. Helm would not do that. */
@@ -30,17 +30,17 @@ export async function startClaimEmpty(
   const { objects } = work;
   const isOld = (claim: KubePvc | undefined): claim is KubePvc =>
     claim?.spec.volumeName === lost.metadata.name;
-  let saved = fromJson(savedClaimSchema, lost.metadata.annotations[SAVED_CLAIM]);
+  let saved = formerClaimOf(lost);
   const claim = await getPvc(objects, name);
   if (isOld(claim)) {
     saved = toSavedClaim(claim);
     await setRetainPolicy(objects, lost, { [SAVED_CLAIM]: JSON.stringify(saved) });
     await objects.delete(pvcApiPath(name), claim.metadata.uid);
-    for (const pod of await objects.list(podsApiPath(name.namespace))) {
-      if (mountedClaims(pod).includes(name.name)) {
-        await objects.delete(podApiPath(pod), pod.metadata.uid);
-      }
-    }
+    const all = await objects.list(podsApiPath(name.namespace));
+    const pods = all.filter((pod) => mountedClaims(pod).includes(name.name));
+    const siblings = await keepSiblingClaims(objects, name, pods.map(parsePod));
+    for (const sibling of siblings) work.call.status(describeRetainedClaim(sibling));
+    for (const pod of pods) await objects.delete(podApiPath(pod), pod.metadata.uid);
     const pace = { ...within(work.call, STEP_SECONDS), name: pvcTitle(name), pauseMs: 500 };
     const late = new ProviderError("deadline", `timed out waiting for the end of ${pace.name}`);
     await poll(pace, async () =>

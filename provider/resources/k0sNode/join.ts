@@ -5,6 +5,7 @@ import { isController, isWorker } from "../../../contract/names";
 import type { K0sFacts, K0sGuestApi } from "../../../clients/k0s/k0sGuest";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { kubeletRegistration } from "../../../clients/k0s/registration";
+import { keepVolumesOfLostNode } from "../../rollout/endingPods";
 import { gate } from "../../rollout/gate";
 import type { MemberAccess } from "../../rollout/gate";
 import { awaitClusterState, retryUntilReachable } from "../../../clients/k0s/waiting";
@@ -191,7 +192,9 @@ const ACTS: Readonly<Record<Exclude<JoinStep, "wait">, Act>> = {
         until: (observed) => listedOf(wanted, observed).etcd?.isJoined !== true,
       });
     }
-    await (await cluster.api(call)).deleteNode(wanted.hostName);
+    const api = await cluster.api(call);
+    await keepVolumesOfLostNode(call, api, wanted.hostName);
+    await api.deleteNode(wanted.hostName);
     return undefined;
   },
 

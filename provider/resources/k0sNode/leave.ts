@@ -4,7 +4,11 @@ import { vmNameLookup } from "../../../base/clusterConfig";
 import { moveServiceAddresses } from "../../rollout/announcements";
 import { cordonAndDrainNode, uncordonEvenIfCancelled } from "../../rollout/drain";
 import type { Drain } from "../../rollout/drain";
-import { requireConfirmedClaimLosses, requirePodsMayEnd } from "../../rollout/endingPods";
+import {
+  keepVolumesOfLostNode,
+  requireConfirmedClaimLosses,
+  requirePodsMayEnd,
+} from "../../rollout/endingPods";
 import type { ConfirmedCall } from "../../rollout/endingPods";
 import type { K0sState } from "../../../clients/k0s/observed";
 import { otherSchedulableNodes, etcdVoters } from "../../../clients/k0s/members";
@@ -68,7 +72,9 @@ export async function leaveCluster(leaving: LeaveTask): Promise<void> {
   }
   // The pods that are left end with the node.
   const { node } = listedOf(wanted, observed);
-  if (node !== undefined && leaving.isForgotten !== true) {
+  if (node !== undefined && leaving.isForgotten === true) {
+    await keepVolumesOfLostNode(call, await cluster.api(call), node.name);
+  } else if (node !== undefined) {
     const shutdown = { nodes: [node], isLeaving: true };
     await requireConfirmedClaimLosses(call, await cluster.api(call), shutdown);
   }

@@ -2,9 +2,10 @@
  * Treats a PVC that is being deleted as a loss of the upgrade of a seed in its namespace. Helm may
  * replace the pod that holds it, such as that of Gitea, and the PVC then goes.
  */
-import { z } from "zod";
 import { withKubeErrors } from "../../../clients/kube/failure";
-import { listDeletedClaims, mountedClaims } from "../../../clients/kube/volumes";
+import { holdsClaim } from "../../../clients/kube/heldClaims";
+import { parsePod } from "../../../clients/kube/objects";
+import { listDeletedClaims } from "../../../clients/kube/volumes";
 import { distinctClaimLosses } from "../../../contract/deletedClaims";
 import type { ClaimLoss } from "../../../contract/deletedClaims";
 import { isClaimLossConfirmed } from "../../../contract/confirmation";
@@ -12,8 +13,6 @@ import type { Context } from "../../lifecycle/resource";
 import { unconfirmedClaimLosses } from "../../rollout/endingPods";
 import { reportClaimLoss } from "../member/endingPods";
 import type { Inputs } from "./state";
-
-const podSpec = z.object({ nodeName: z.string().optional() });
 
 /** Adds each such PVC to the plan. */
 export async function reportLossesOfUpgrade(context: Context, wanted: Inputs): Promise<void> {
@@ -38,13 +37,9 @@ function findLosses(context: Context, wanted: Inputs): Promise<ClaimLoss[]> {
     const deleted = all.filter(({ name }) => name.startsWith(`${namespace}/`));
     if (deleted.length === 0) return [];
     const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`);
-    const staying = pods.filter(({ metadata }) => metadata["deletionTimestamp"] === undefined);
+    const staying = pods.map(parsePod).filter(({ isTerminating }) => !isTerminating);
     const losses = deleted.flatMap((claim) =>
-      staying.flatMap((pod) => {
-        const { nodeName: node } = podSpec.parse(pod.spec);
-        const isHolder = mountedClaims(pod).some((name) => `${namespace}/${name}` === claim.name);
-        return isHolder && node !== undefined ? { ...claim, node } : [];
-      }),
+      staying.filter((pod) => holdsClaim(pod, claim)).map(({ node = "" }) => ({ ...claim, node })),
     );
     return distinctClaimLosses(losses);
   });

@@ -14,8 +14,11 @@ import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { Workload } from "../../../clients/helm/manifests";
+import { warnCall } from "../../../clients/host/operation";
+import { describeRetainedClaim, retainHeldVolumes } from "../../../clients/kube/heldClaims";
 import { KubeRestClient, isConditionTrue } from "../../../clients/kube/objectClient";
 import type { KubeObject } from "../../../clients/kube/objectClient";
+import { parsePod } from "../../../clients/kube/objects";
 import {
   mountedClaims,
   getPersistentVolume,
@@ -61,6 +64,7 @@ export async function releaseGiteaClaim(
     const { volumeName } = now.spec;
     const volume = volumeName === "" ? undefined : await getPersistentVolume(objects, volumeName);
     if (volume !== undefined) await setRetainPolicy(objects, volume);
+    await keepHeldVolumes(context, await listPodsOfClaim(objects, claim), name);
     for (const { path } of workloads) {
       const spec = workloadSpec.safeParse((await objects.get(path))?.spec).data?.template.spec;
       if (spec === undefined || !usesClaim(spec, claim)) continue;
@@ -73,10 +77,26 @@ export async function releaseGiteaClaim(
   });
 }
 
+/** Retains the volumes of the Terminating PVCs that go with the pods, and names all but `own`. */
+async function keepHeldVolumes(
+  context: Context,
+  pods: readonly KubeObject[],
+  own?: string,
+): Promise<void> {
+  const held = await retainHeldVolumes(apiFor(context), pods.map(parsePod));
+  for (const claim of held.filter(({ name }) => name !== own)) {
+    warnCall(context, describeRetainedClaim(claim));
+  }
+}
+
+async function listPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<KubeObject[]> {
+  const all = await objects.list(`/api/v1/namespaces/${claim.metadata.namespace}/pods`);
+  return all.filter(({ spec }) => usesClaim(spec, claim));
+}
+
 /** True if no pod is left. A node that is down would never confirm the end of its pod. */
 async function endPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<boolean> {
-  const all = await objects.list(`/api/v1/namespaces/${claim.metadata.namespace}/pods`);
-  const pods = all.filter(({ spec }) => usesClaim(spec, claim));
+  const pods = await listPodsOfClaim(objects, claim);
   for (const pod of pods) {
     const { nodeName } = podSpec.parse(pod.spec);
     const node =
@@ -100,6 +120,7 @@ export async function endPodsOnForgottenNodes(context: Context): Promise<void> {
     const node = await objects.get(`/api/v1/nodes/${hostName}`);
     if (node === undefined || isConditionTrue(node, "Ready")) continue;
     const pods = await objects.list("/api/v1/pods", { fieldSelector: `spec.nodeName=${hostName}` });
+    await keepHeldVolumes(context, pods);
     for (const pod of pods) {
       const kinds = owners.parse(pod.metadata["ownerReferences"]).map(({ kind }) => kind);
       if (kinds.includes("ReplicaSet")) await objects.delete(podPath(pod), pod.metadata.uid, 0);

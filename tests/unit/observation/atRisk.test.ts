@@ -49,7 +49,10 @@ const claim = (metadata: object = {}, volumeName = "pvc-data") => ({
   spec: { volumeName },
 });
 
-const MOUNT = { volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }] };
+const MOUNT = {
+  nodeName: "kw1",
+  volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }],
+};
 const user = (metadata: object = {}) => pod("web", READY, MOUNT, metadata);
 
 /** As the controller of namespaces reports it. */

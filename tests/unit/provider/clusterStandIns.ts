@@ -262,6 +262,7 @@ export class ClusterStandIn implements MemberAccess {
     listBudgets: () => Promise.resolve([]),
     listVolumes: () => Promise.resolve([]),
     listDeletedClaims: () => Promise.resolve([]),
+    retainVolumesHeldOn: () => Promise.resolve([]),
     askForReplacement: () => Promise.resolve({ verdict: "admitted" }),
     listObjects: () => Promise.resolve([]),
     listPodWebhooks: () => Promise.resolve([]),

@@ -26,7 +26,7 @@ const QUOTA: Admission = { verdict: "refused", by: "quota", message: "full", web
 async function siteWithApp(site: Site) {
   const operator = await operatorOf(site);
   const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", name: "web", uid: "web" };
-  let pods = [pod("web-1", { owner, claims: ["data"] })];
+  let pods = [pod("web-1", { owner, node: "kw1", claims: ["data"] })];
   const kube = KubeClient.prototype;
   jest
     .spyOn(kube, "listPods")

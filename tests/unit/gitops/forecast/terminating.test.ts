@@ -27,10 +27,12 @@ const deleted = (one: JsonMap, ...finalizers: string[]): JsonMap =>
 describe("a Terminating PVC", () => {
   const PVC = "PersistentVolumeClaim demo/data";
   const elsewhere = (one: JsonMap): JsonMap => helmMerge(one, { metadata: { namespace: "other" } });
-  const spec = { volumes: [{ persistentVolumeClaim: { claimName: "data" } }] };
+  const spec = { volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }] };
   const web = (replicas: number): JsonMap =>
     workload("Deployment", "web", { replicas, template: { spec } });
-  const pod = object({ apiVersion: "v1", kind: "Pod" }, "web-1", { spec });
+  const pod = object({ apiVersion: "v1", kind: "Pod" }, "web-1", {
+    spec: { ...spec, nodeName: "kw1" },
+  });
   const data = deleted(
     claim("data", { metadata: { uid: "u1" }, spec: { volumeName: "pv" } }),
     "kubernetes.io/pvc-protection",
@@ -89,6 +91,7 @@ describe("a Terminating PVC", () => {
   test.each([
     ["Flux has just pruned it with its app", [data, deleted(pod)]],
     ["its pod is gone", [data, elsewhere(pod)]],
+    ["its pod has no node", [data, { ...pod, spec }]],
     ["it belongs to its pod", [helmMerge(data, ownedBy(pod)), pod]],
   ])("is not named if %s", async (_, objects) => {
     const edits = { app: [map("a", { b: "c" })] };

@@ -70,6 +70,27 @@ function leaves(): void {
   };
 }
 
+test("the Terminating PVCs of a forgotten worker keep their volumes", async () => {
+  cluster.observed = observedOf([node("kw1", { isReady: false })], [etcdMember("kc1")], ["kc1"]);
+  cluster.kube.retainVolumesHeldOn = (name) => {
+    done.push(`retain on ${name}`);
+    return Promise.resolve([{ name: "shop/data", uid: "1", volume: "pv", isErased: false }]);
+  };
+  const warn = jest.fn();
+  const call = { ...contextOf("urn"), warn };
+  const wanted = wantedOf("kw1", { role: "worker", address: "198.18.0.22" });
+  await leaveCluster({
+    call,
+    cluster,
+    rollout: cluster.rollout,
+    wanted,
+    isForgotten: true,
+    ...OFF,
+  });
+  expect(done).toEqual(["retain on kw1", "delete node kw1"]);
+  expect(warn.mock.calls.join()).toMatch(/shop\/data is being deleted.*reattach pv/);
+});
+
 test("a worker is drained, stopped, and then its node is deleted", async () => {
   cluster.observed = observedOf([node("kw1")], [etcdMember("kc1")], ["kc1"]);
   await leave("kw1", "worker");

@@ -16,7 +16,10 @@ function seedsWith(namespace: string, ofPod: object = {}): FakeSeeds {
   });
   seeds.api.set(`/api/v1/namespaces/${namespace}/pods/demo-1`, {
     metadata: { namespace, name: "demo-1", ...ofPod },
-    spec: { nodeName: "kw1", volumes: [{ persistentVolumeClaim: { claimName: "data" } }] },
+    spec: {
+      nodeName: "kw1",
+      volumes: [{ name: "data", persistentVolumeClaim: { claimName: "data" } }],
+    },
   });
   return seeds;
 }
