@@ -66,7 +66,7 @@ export function parsePulumiJson<T>(command: string, schema: z.ZodType<T>, text: 
   throw new CliError(`the output of pulumi ${command} cannot be read`, EXIT.failed, remedy);
 }
 
-/** Like `pulumiStdout`, for an answer that may stay unknown. Undefined never means that it is absent. */
+/** Like `pulumiStdout`, for an answer that may stay unknown. Undefined never means "absent". */
 export const tryPulumi = (
   target: PulumiTarget,
   words: readonly string[],

@@ -2,9 +2,11 @@
 import { parseKubeObject } from "../../clients/kube/objectClient";
 import type { KubeObject } from "../../clients/kube/objectClient";
 import { parseDisruptionBudget, parsePod, selects } from "../../clients/kube/objects";
+import { isJsonMap } from "../../contract/json";
 
-const PATH =
-  /^\/(?:api\/v1|apis\/[^/]+\/[^/]+)(?:\/namespaces\/([^/]+)(?=\/))?\/([^/]+)(?:\/([^/]+))?(?:\/(\w+))?$/;
+const API = /^\/(?:api\/v1|apis\/[^/]+\/[^/]+)/;
+/** What follows the API: the namespace, the kind, the name, and a part such as `log`. */
+const PATH = /^(?:\/namespaces\/([^/]+)(?=\/))?\/([^/]+)(?:\/([^/]+))?(?:\/(\w+))?$/;
 
 /** The answer to a request that the API refuses. */
 export const refusal = (code: number, reason: string, message = reason): object => ({
@@ -16,11 +18,10 @@ export const refusal = (code: number, reason: string, message = reason): object 
 });
 
 /** The HTTP status of an answer. */
-export const statusOf = (answer: unknown): number =>
-  Number((answer as { code?: number } | undefined)?.code ?? 200);
+export const statusOf = (answer: unknown): number => Number(fieldOf(answer, "code") ?? 200);
 
 const fieldOf = (object: unknown, path: string): unknown =>
-  path.split(".").reduce((part, key) => (part as Record<string, unknown>)?.[key], object);
+  path.split(".").reduce((part, key) => (isJsonMap(part) ? part[key] : undefined), object);
 
 /** Knows the terms `KEY`, `KEY=VALUE` and `KEY!=VALUE`. */
 function matches(selector: string | null, valueOf: (key: string) => unknown): boolean {
@@ -72,7 +73,7 @@ export class Objects {
   /** The body of the answer. */
   answer(method: string, path: string, body = "{}"): unknown {
     const { pathname, searchParams: query } = new URL(path, "https://api");
-    const [, namespace, kind = "", name, part] = PATH.exec(pathname) ?? [];
+    const [, namespace, kind = "", name, part] = PATH.exec(pathname.replace(API, "")) ?? [];
     const visible = this.all(kind).filter(
       ({ metadata }) => namespace === undefined || metadata.namespace === namespace,
     );
@@ -121,7 +122,7 @@ export class Objects {
     if (controller === undefined || this.podRefusal !== undefined) return granted;
     const nodeName = this.nodeFor(String(fieldOf(object, "spec.nodeName")));
     const metadata = { ...object.metadata, uid: "" };
-    this.add("pods", { ...object, metadata, spec: { ...(object.spec as object), nodeName } });
+    this.add("pods", { ...object, metadata, spec: Object.assign({}, object.spec, { nodeName }) });
     return granted;
   }
 }

@@ -60,7 +60,7 @@ test("a controller with an alarm and a full disk shows each, or that it was not 
       box.write("broken", `${call}\n`);
       box.write("failure", code);
       const lines = probe();
-      const { etcdAlarms, shortages, areDisksUnread } = parseGuestFacts("kc1", lines, 0).k0s!;
+      const { etcdAlarms, shortages, areDisksUnread } = parseGuestFacts("kc1", lines, 0).k0s;
       expect({
         if: `${call} ${failure}`,
         unswept: changedFacts(whole, lines).filter((one) => !ASKED_FACTS.includes(one)),

@@ -72,7 +72,7 @@ export class Reads {
 
   private watchScripts(): void {
     const spy = jest.spyOn(SshTransport.prototype, "run");
-    const answer = spy.getMockImplementation()!;
+    const answer = spy.getMockImplementation();
     const failureOf = this.failureOf.bind(this);
     const withBrokenFact = this.withBrokenFact.bind(this);
     spy.mockImplementation(async function (this: SshTransport, run, doing) {
@@ -104,7 +104,7 @@ export class Reads {
 
   private watchApi(): void {
     const spy = jest.spyOn(ApiConnection.prototype, "request");
-    const answer = spy.getMockImplementation()!;
+    const answer = spy.getMockImplementation();
     const failureOf = this.failureOf.bind(this);
     spy.mockImplementation(async function (this: ApiConnection, limits, request) {
       const { method, path } = request;
@@ -136,7 +136,7 @@ export class Reads {
       if (failure === "fails") return endedProcess(1, "", CAUSE);
       return endedProcess(0, failure === undefined ? programs(command) : (TEXTS[failure] ?? ""));
     };
-    jest.spyOn(childProcess, "spawn").mockImplementation(start as typeof childProcess.spawn);
+    jest.spyOn(childProcess, "spawn").mockImplementation(start);
   }
 }
 
@@ -150,8 +150,8 @@ function brokenAnswer(failure: Failure): HttpAnswer {
 function endedProcess(code: number, output: string, errors = ""): childProcess.ChildProcess {
   const stdout = new PassThrough().end(output);
   const stderr = new PassThrough().end(errors);
-  const child = Object.assign(new EventEmitter(), { stdout, stderr });
+  const child = Object.assign(new childProcess.ChildProcess(), { stdout, stderr });
   const ends = [stdout, stderr].map((one) => EventEmitter.once(one, "end"));
   void Promise.all(ends).then(() => child.emit("close", code, null));
-  return child as unknown as childProcess.ChildProcess;
+  return child;
 }

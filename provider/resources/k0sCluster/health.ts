@@ -106,8 +106,8 @@ function alarmWarnings({ name }: Inputs, view: ClusterView): string[] {
     return [...new Set(lists.flat())].map((alarm) => describeEtcdAlarm(name, alarm));
   }
   return [
-    `the alarms of etcd of ${name} were not read: ${ready.name}: ${ready.k0s.etcdAlarms.reason}.\n` +
-      `  ${unreadAlarmsRemedy(ready.name)}`,
+    `the alarms of etcd of ${name} were not read: ${ready.name}: ` +
+      `${ready.k0s.etcdAlarms.reason}.\n  ${unreadAlarmsRemedy(ready.name)}`,
   ];
 }
 

@@ -79,8 +79,8 @@ async function silentControllerWarnings(context: Context, view: ClusterView): Pr
   if (!api.isRead) return [];
   return silent.map(
     (seen) =>
-      `${seen.name}: its disks and the alarms of etcd were not read: ${whyApiIsDown(seen) ?? ""}\n` +
-      `  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
+      `${seen.name}: its disks and the alarms of etcd were not read: ` +
+      `${whyApiIsDown(seen) ?? ""}\n  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
   );
 }
 

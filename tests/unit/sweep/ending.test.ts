@@ -3,7 +3,6 @@ import { openSiteAndEnd } from "../../../operations/ending/ending";
 import { restartCommand } from "../../../operations/machines/restart";
 import { findDataStillMissing } from "../../../operations/recover/claimSteps";
 import { describeRecoveryEnding } from "../../../operations/recover/result";
-import type { Recovery } from "../../../operations/recover/runs";
 import { parseProviderConfig } from "../../../base/parseConfig";
 import { ONE, THREE } from "../../remedies/cluster/common";
 import { members } from "../../remedies/cluster/site";
@@ -83,7 +82,7 @@ describe("the end of recover", () => {
         config: parseProviderConfig(site.operator.config.now),
         signal: new AbortController().signal,
         plan: { claims: [], facts, losses: {} },
-      } as unknown as Recovery;
+      };
       const { findings } = await findDataStillMissing(recovery, { claims: [], findings: [] });
       const outcome = { failures: findings, areAppsReady: true };
       const ending = describeRecoveryEnding("test", recovery.plan, outcome);

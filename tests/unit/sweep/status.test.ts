@@ -38,7 +38,7 @@ test("a site with many faults", async () => {
   machines.alarms.add("NOSPACE");
   machines.disk("kw2").used = [90, 1];
   machines.directories.clear();
-  objects.all("deployments")[0]!.status = { observedGeneration: 1, replicas: 1 };
+  objects.all("deployments")[0].status = { observedGeneration: 1, replicas: 1 };
   const { whole, violations } = await sweepStatus(site);
   for (const finding of [/alarm NOSPACE/, /kw2: its disk/, /missing on kw1/, /shop\/web: 0 of 1/]) {
     expect(whole.text).toMatch(finding);
