@@ -80,7 +80,8 @@ async function silentControllerWarnings(context: Context, view: ClusterView): Pr
   return silent.map(
     (seen) =>
       `${seen.name}: its disks and the alarms of etcd were not read: ` +
-      `${whyApiIsDown(seen) ?? ""}\n  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
+      `${whyApiIsDown(seen) ?? ""}\n` +
+      `  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
   );
 }
 
