@@ -28,4 +28,7 @@ export const SLOW_FILES = [
   "unit/operations/setup/init/import",
   "unit/provider/resources/gitSeed/gitSeed",
   "unit/site/module/load",
+  "unit/sweep/ending",
+  "unit/sweep/guards",
+  "unit/sweep/status",
 ].map((name) => `tests/${name}.test.ts`);
