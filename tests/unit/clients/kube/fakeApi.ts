@@ -47,7 +47,8 @@ export class FakeApi {
   }
 }
 
+/** Each answer of the real API has metadata or a kind. */
 const answerOf = (body: object): HttpAnswer => ({
   status: 200,
-  body: JSON.stringify(body),
+  body: JSON.stringify({ metadata: {}, ...body }),
 });
