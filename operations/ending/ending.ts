@@ -110,7 +110,10 @@ export async function openSiteAndEnd(
 /** For a temporary cluster, which has no verdict: waits for its apps, and shows their commands. */
 export async function printAppAccess(terminal: Terminal, flags: StackFlags): Promise<void> {
   const reading = await takeReading("the state", readStackState(terminal, flags));
-  if (!reading.isRead) return terminal.print(formatStackFinding(asUnchecked(reading), terminal));
+  if (!reading.isRead) {
+    terminal.print(formatStackFinding(asUnchecked(reading), terminal));
+    return;
+  }
   const state = reading.value;
   const web = webCommandsInState(state);
   if (Object.keys(web).length === 0) return;

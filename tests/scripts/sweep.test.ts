@@ -60,11 +60,11 @@ test("a controller with an alarm and a full disk shows each, or that it was not 
       box.write("broken", `${call}\n`);
       box.write("failure", code);
       const lines = probe();
-      const { etcdAlarms, shortages, areDisksUnread } = parseGuestFacts("kc1", lines, 0).k0s;
+      const { etcdAlarms, shortages, areDisksUnread } = parseGuestFacts("kc1", lines, 0).k0s ?? {};
       expect({
         if: `${call} ${failure}`,
         unswept: changedFacts(whole, lines).filter((one) => !ASKED_FACTS.includes(one)),
-        hidesAlarm: etcdAlarms.isRead && etcdAlarms.value.length === 0,
+        hidesAlarm: etcdAlarms?.isRead === true && etcdAlarms.value.length === 0,
         hidesDisk: shortages === undefined && areDisksUnread !== true,
       }).toEqual({ if: `${call} ${failure}`, unswept: [], hidesAlarm: false, hidesDisk: false });
     }

@@ -192,6 +192,8 @@ test.each(["incorrect old value provided", "reference already exists"])(
 test("a server that does not answer is waited for, and then named", async () => {
   bench.user.commit("one");
   await bench.gitea.close();
+  // On a busy machine, the wait lasts until its first look at the images.
+  Object.assign(bench.cluster, { imagePulls: () => Promise.resolve([]) });
   const late = { ...context(), workSeconds: 1 };
   await expect(
     gitSeedResource.converge(late, bench.user.inputs(), undefined, undefined),
