@@ -18,6 +18,9 @@ jest.mock("../../operations/stack/cluster", () => ({
   withStackCluster: (terminal: Terminal, _: unknown, work: (cluster: object) => unknown) =>
     work({ context: mockCluster.context(terminal) }),
 }));
+// The ending needs both. tests/unit/operations/ending has its cases, and the drill runs it.
+jest.mock("../../operations/ending/baseline", () => ({ takeBaseline: () => undefined }));
+jest.mock("../../operations/ending/ending", () => ({ endCommand: () => 0 }));
 jest.mock("../../observation/apps", () => ({
   isVolumeDataGone: (_: unknown, { metadata }: PersistentVolume) =>
     mockCluster.goneVolumes.has(metadata.name),
