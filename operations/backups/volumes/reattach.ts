@@ -44,8 +44,7 @@ import {
   pvApiPath,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
-import { ownCommand } from "../../../contract/commands";
+import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import type { DeletedClaim } from "../../../contract/deletedClaims";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { setRetainPolicy } from "../../../clients/kube/retain";
@@ -58,13 +57,13 @@ import {
   refuseVolumeWithoutNode,
   pvsNamed,
 } from "../../stack/releasedVolumes";
+import { choosePvToAttach, refuseUnfitVolume } from "./choice";
 import {
   BOUND_BY_CONTROLLER,
   REATTACHED,
   SAVED_CLAIM,
   formerClaimOf,
   savedClaimOf,
-  statesItsVolume,
   toOwnerlessClaim,
   toSavedClaim,
 } from "./savedClaim";
@@ -149,37 +148,6 @@ export async function reattachSiblings(
     }
   }
   return results;
-}
-
-/**
- * The volume that a name means. A repeated command gets the same one again, and does not give the
- * claim the empty volume that it has just replaced. `deleted`: the UIDs of the claims that are
- * being deleted. Pure.
- */
-function choosePvToAttach(
-  all: readonly PersistentVolume[],
-  name: string,
-  deleted: readonly string[],
-): PersistentVolume {
-  const named = pvsNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
-  const begun = named.filter((one) => isVolumeReattaching(one) && !isVolumeReleased(one));
-  if (begun.length > 0) return requireOnePv(begun, name);
-  const current = named.find((one) => !isVolumeReleased(one));
-  const released = named.filter(isVolumeReleased);
-  if (current === undefined) return requireOnePv(released, name);
-  const { name: own, annotations, creationTimestamp } = current.metadata;
-  const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
-  const others = released.filter((one) => !replaced.includes(one));
-  // The claim of a sibling may be gone already, while its volume still counts as bound.
-  const isLosingClaim = deleted.includes(current.spec.claimRef.uid) || SAVED_CLAIM in annotations;
-  if (isLosingClaim) return requireOnePv([current, ...others], name);
-  // A restore makes the newest volume. The command then undoes that restore.
-  const undoesRestore =
-    RESTORED_SNAPSHOT in annotations &&
-    replaced.length > 0 &&
-    replaced.every(({ metadata }) => metadata.creationTimestamp <= creationTimestamp);
-  if (undoesRestore) return requireOnePv(replaced, name);
-  return others.length === 0 && REATTACHED in annotations ? current : requireOnePv(others, name);
 }
 
 const toPodUsingPvc = ({ name, uid, owner }: Pod): PodUsingPvc => ({
@@ -274,7 +242,7 @@ class Reattachment {
       return isDeleted ? this.letClaimGo(found, claim) : this.finish(found, claim);
     }
     this.requireAsListed(found);
-    refuseUnfit(found, this.claimName);
+    refuseUnfitVolume(found, this.claimName);
     const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
     // Once the claim is deleted, a refusal would only leave its pods without any claim.
     if (!isPvReserved(volume) || (isReplaced && claim.metadata.deletionTimestamp === undefined)) {
@@ -304,7 +272,7 @@ class Reattachment {
       return "retaining the volume";
     }
     this.requireAsListed(found);
-    refuseUnfit(found, this.claimName);
+    refuseUnfitVolume(found, this.claimName);
     const pods = await this.listPods();
     await this.keepSiblings(pods);
     if (pods.length > 0 && this.listed === undefined) return this.ask({ volume, claim, pods });
@@ -484,33 +452,3 @@ class Reattachment {
 
 const changed = (what: string): UnconfirmedLoss =>
   new UnconfirmedLoss(`${what} has changed since the question; no volume is lost`);
-
-/** Throws if the volume cannot become that of the claim. Pure. */
-function refuseUnfit({ volume, claim }: Found, claimName: PvcName): void {
-  const { name, deletionTimestamp } = volume.metadata;
-  const wanted = pvcTitle(claimName);
-  if (pvcTitle(volume.spec.claimRef) !== wanted) {
-    const what = `the volume ${name} no longer belongs to the claim ${wanted}`;
-    throw new ProviderError("operation", what, `Check it with: ${ownCommand("status")}`);
-  }
-  if (!hasRetainPolicy(volume) || deletionTimestamp !== undefined) {
-    const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}';
-    throw new ProviderError(
-      "input",
-      `the volume ${name} is being erased`,
-      `If its provisioner has not begun, stop that with: kubectl patch pv ${name} -p '${patch}'`,
-    );
-  }
-  if (claim === undefined) return;
-  const { volumeMode, volumeName } = claim.spec;
-  const instead = (line: string): string =>
-    `Write ${line} in the manifest of the claim, and delete the claim. Then repeat the command.`;
-  if (volumeMode !== volume.spec.volumeMode) {
-    const what = `the claim ${wanted} has another volumeMode than the volume ${name}`;
-    throw new ProviderError("input", what, instead(`volumeMode: ${volume.spec.volumeMode}`));
-  }
-  if (statesItsVolume(claim) && volumeName !== name) {
-    const what = `the claim ${wanted} asks for the volume ${volumeName}`;
-    throw new ProviderError("input", what, instead(`volumeName: ${name}`));
-  }
-}
