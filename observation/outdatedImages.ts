@@ -1,4 +1,4 @@
-/** The images that a VM had left on a host, and that its move back there has set aside. */
+/** The images that a VM had left on a host, and that a move back or a recovery has set aside. */
 import { parseRecord } from "../base/record";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 
@@ -10,6 +10,8 @@ export interface OutdatedImage {
   urn: string;
   path: string;
   sizeBytes: number;
+  /** A recovery has set it aside. No move has copied its data, so it may have last writes. */
+  isAbandoned: boolean;
 }
 
 /** Those of all stacks, without the ones that somebody has deleted by hand. Pure. */
@@ -20,11 +22,11 @@ export function listOutdatedImages({
   return [...records].flatMap(([key, text]) => {
     const [, volume, time] = /^trash\/(.+)-(\w+)$/.exec(key) ?? [];
     if (volume === undefined || time === undefined) return [];
-    const { urn = "", image = "" } = parseRecord(text) ?? {};
+    const { urn = "", image = "", phase } = parseRecord(text) ?? {};
     const path = `${image}.trash-${time}`;
     const sizeBytes = images.get(path)?.sizeBytes;
-    return sizeBytes === undefined
-      ? []
-      : { name: `${volume}-${time}`, volume, urn, path, sizeBytes };
+    if (sizeBytes === undefined) return [];
+    const isAbandoned = phase === "abandoned";
+    return { name: `${volume}-${time}`, volume, urn, path, sizeBytes, isAbandoned };
   });
 }

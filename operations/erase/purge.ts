@@ -28,6 +28,7 @@ import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
 import type { Terminal } from "../terminal/terminal";
+import { warnOfLastWrites } from "./lastWrites";
 import { eraseReleasedVolume, findErasableVolume } from "./releasedVolume";
 import { eraseVmData } from "./vmData";
 import type { PurgeTargetFlags } from "./vmData";
@@ -117,6 +118,7 @@ async function purgeOrphan(
   if (!isVmRecreatedElsewhere(orphan, facts, state.resources)) {
     await refusePurgeOfMember(stackHosts.context(orphan.urn), orphan, facts);
   }
+  warnOfLastWrites(terminal, [orphan]);
   await confirm(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
   await recheckAfterAnswer(async () =>
     refuseNeeded((await readRecordedState(terminal, flags)) ?? state),

@@ -4,6 +4,8 @@ import { parseUrn } from "../../base/urn";
 import { DOCS } from "../../contract/manual";
 import { isResource } from "../pulumi/resources";
 import type { HostData } from "../../provider/commands/erase";
+import { hostOrphans, purgeOrphansCommand } from "../stack/orphans";
+import type { Orphan } from "../stack/orphans";
 import { recheckAfterAnswer, findStackProtection } from "../stack/protection";
 import { readSiteQuietly } from "../stack/site";
 import { findResourceHost } from "../stack/stack";
@@ -15,6 +17,7 @@ import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { warnOfLastWrites } from "./lastWrites";
 
 export interface PurgeTargetFlags extends StackFlags {
   /** The hypervisor, if several have an object of that name. */
@@ -40,15 +43,19 @@ export async function eraseVmData(
     stackHosts.findVmData(name, spared, flags.host),
   );
   const data = onlyOne(found, name, stack);
-  refuseRecorded(state, data, name);
+  const orphans = hostOrphans(data.host, await stackHosts.facts(data.host), state).filter((one) =>
+    one.name.startsWith(`${name}.`),
+  );
+  refuseRecorded(state, data, name, orphans);
   refuseKept(data.host, data.listing.kept);
   for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
+  warnOfLastWrites(terminal, orphans);
   const question = `Type ${name} to erase this data of the stack ${stack} for good: `;
   await confirmByTypingName(terminal, question, name, flags.confirm, stackHosts.signal);
   // Only the site and the state know whether another VM shares the data by now.
   await recheckAfterAnswer(async () => {
     const now = (await readRecordedState(terminal, flags)) ?? state;
-    refuseRecorded(now, data, name);
+    refuseRecorded(now, data, name, orphans);
     if ((await findSpared(now)).includes(name)) {
       refuseKept(data.host, [`${name} (the site protects, imports or shares its data)`]);
     }
@@ -69,17 +76,28 @@ function onlyOne(found: readonly HostData[], name: string, stack: string): HostD
   throw new CliError(`no host has data of a VM ${name} of the stack ${stack}`, EXIT.failed);
 }
 
-function refuseRecorded({ config, resources, prefix }: Stack, data: HostData, name: string): void {
+/** Refuses a VM in service. `orphans`: its unused images there, which the user may have meant. */
+function refuseRecorded(
+  { config, resources, prefix }: Stack,
+  data: HostData,
+  name: string,
+  orphans: readonly Orphan[],
+): void {
   const isRecorded = resources.some((one) => {
     const isOnHost = findResourceHost(config, one) === data.host;
     const vm = isResource(one, "Volume") ? one.inputs.vm : one.inputs.name;
     return vm === name && (isOnHost || one.inputs.machineId === data.machineId);
   });
   if (!isRecorded) return;
+  const setAside = orphans.filter(({ outdatedCopyOf }) => outdatedCopyOf !== undefined);
+  const remedy =
+    setAside.length === 0
+      ? "Remove it from the site, run up, and repeat this command."
+      : `To erase only its old disks, which were set aside: ${purgeOrphansCommand(data.host, setAside)}`;
   throw new CliError(
     `${name} is still part of the stack ${parseUrn(prefix).stack}, and keeps its data`,
     EXIT.failed,
-    "Remove it from the site, run up, and repeat this command.",
+    remedy,
   );
 }
 

@@ -2,10 +2,12 @@
 import { hostNameNow } from "../../base/configSchema";
 import { ProviderError } from "../../base/errors";
 import { parseRecord } from "../../base/record";
+import { shellWord } from "../../base/shell";
 import { urnWithoutParents } from "../../base/urn";
 import type { WireMap } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { vmMoveRecord } from "../../clients/host/vmPlace";
+import { ownCommand } from "../../contract/commands";
 import { NOTHING_CONFIRMED, NO_IMAGE_IDENTITY } from "../../contract/confirmation";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { DOCS } from "../../contract/manual";
@@ -23,11 +25,28 @@ export interface Orphan {
   urn: string;
   /** What it is, for people. */
   text: string;
-  /** `kw1.var`, if this is an earlier image of that volume, which a move back has set aside. */
+  /** `kw1.var`, if this is an earlier image of that volume, which was set aside. */
   outdatedCopyOf?: string;
+  /** A recovery has set this image aside. */
+  isAbandoned?: boolean;
+  /** The path of an image whose VM was made anew without a move, so without its last writes. */
+  lastWritesIn?: string;
 }
 
 const LAST_WRITES = ` (may have the only copy of its last writes: ${DOCS}/returned-host.md)`;
+
+/** What it is, and what its removal may cost. */
+export const describeOrphan = ({ text, lastWritesIn }: Orphan): string =>
+  lastWritesIn === undefined ? text : text + LAST_WRITES;
+
+/** The command that erases these orphans of a host. The host supplies their names. */
+export function purgeOrphansCommand(
+  host: string,
+  orphans: readonly Pick<Orphan, "name">[],
+): string {
+  const names = orphans.map(({ name }) => shellWord(name));
+  return ownCommand(`purge ${names.join(" ")} --host ${host}`);
+}
 
 /** Records of this stack that the state does not know. Pure. */
 export function hostOrphans(
@@ -76,8 +95,9 @@ export function hostOrphans(
       const age = move?.phase === "left" ? ` from before its move to ${move.peer}` : "";
       // Without a move, the volume on the other host has not got its data from this one.
       const isReplaced = move === undefined && inState.has(urnWithoutParents(urn));
-      const risk = isReplaced && bytes !== undefined ? LAST_WRITES : "";
-      return [{ host, kind: "volume", name, urn, text: `${what}${age}, ${size}: ${image}${risk}` }];
+      const description = `${what}${age}, ${size}: ${image}`;
+      const orphan: Orphan = { host, kind: "volume", name, urn, text: description };
+      return [isReplaced && bytes !== undefined ? { ...orphan, lastWritesIn: image } : orphan];
     })
     .concat(outdatedOrphans(host, { records, images }, prefix))
     .sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -90,10 +110,14 @@ function outdatedOrphans(
 ): Orphan[] {
   return listOutdatedImages(facts)
     .filter(({ urn }) => urn.startsWith(prefix))
-    .map(({ name, volume, urn, path, sizeBytes }) => {
+    .map(({ name, volume, urn, path, sizeBytes, isAbandoned }) => {
       const size = formatSize(Math.ceil(sizeBytes / BYTES_PER_MIB));
-      const text = `an outdated image from before its VM moved away and back, ${size}: ${path}`;
-      return { host, kind: "volume", name, urn, text, outdatedCopyOf: volume };
+      const what = isAbandoned
+        ? "an image of an abandoned VM"
+        : "an outdated image from before its VM moved away and back";
+      const text = `${what}, ${size}: ${path}`;
+      const orphan: Orphan = { host, kind: "volume", name, urn, text, outdatedCopyOf: volume };
+      return isAbandoned ? { ...orphan, isAbandoned, lastWritesIn: path } : orphan;
     });
 }
 

@@ -302,10 +302,10 @@ test("a hypervisor is renamed, and its VMs do not change", async () => {
   expect(claim).toContain("Hypervisor::hv9");
 });
 
-test("the record of an image that a move back has set aside follows its directory", async () => {
+test.each(["retained", "abandoned"])("a set-aside image follows a rename: %s", async (phase) => {
   const record = (vm: string): string => {
     const image = box.moved(`/var/lib/microvms/${vm}/var.img`);
-    return `${makeOwnershipRecord("urn", { image, phase: "retained" })}\n`;
+    return `${makeOwnershipRecord("urn", { image, phase })}\n`;
   };
   fs.mkdirSync(box.path("state/trash"));
   box.write("state/trash/kc1.var-1T1.json", record("kc1"));

@@ -4,18 +4,31 @@ import type { ClaimStatus } from "../../../clients/apps/claims";
 import { adviseOnDirectories, describeDirectory } from "../../../clients/apps/directories";
 import { ownCommand } from "../../../contract/commands";
 import { shortList } from "../../../contract/plural";
+import { purgeOrphansCommand } from "../../stack/orphans";
 import { claimRowNames } from "./claimRows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
 export function findLeftovers(stack: ObservedStack): StackFinding[] {
-  if (stack.orphans.length === 0) return [];
-  const what = [
-    "This belongs to this stack, but is not in the state:",
-    ...stack.orphans.map(({ host, kind, name, text }) => `${host}: ${kind} ${name}: ${text}`),
-  ];
-  return [asWarning("leftover", "leftovers", what.join("\n"), adviseOnOrphans(stack))];
+  const orphans = stack.orphans.filter(({ isAbandoned }) => !isAbandoned);
+  if (orphans.length === 0) return [];
+  const what = ["This belongs to this stack, but is not in the state:", ...orphans.map(orphanRow)];
+  const remedy = adviseOnOrphans({ ...stack, orphans });
+  return [asWarning("leftover", "leftovers", what.join("\n"), remedy)];
+}
+
+/** No `up` takes these images over, and only the owner can tell when their files are rescued. */
+export function findAbandonedDisks({ orphans }: ObservedStack): StackFinding[] {
+  const images = orphans.filter(({ isAbandoned }) => isAbandoned);
+  if (images.length === 0) return [];
+  const what = ["A recovery has set these disks aside:", ...images.map(orphanRow)];
+  const purges = [...new Set(images.map(({ host }) => host))].map((host) => {
+    const there = images.filter((one) => one.host === host);
+    return `  ${purgeOrphansCommand(host, there)}`;
+  });
+  const advice = "First get the files that you need. Then erase the disks for good:";
+  return [asWarning("leftover", "abandoned disks", what.join("\n"), advice, ...purges)];
 }
 
 export function findStrayData({ apps }: ObservedStack): StackFinding[] {
@@ -30,6 +43,9 @@ export function findStrayData({ apps }: ObservedStack): StackFinding[] {
 }
 
 type Orphan = ObservedStack["orphans"][number];
+
+const orphanRow = ({ host, kind, name, text }: Orphan): string =>
+  `${host}: ${kind} ${name}: ${text}`;
 
 const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 

@@ -13,7 +13,7 @@ import { findFullHostDisks } from "./disks";
 import { FINDING_SEVERITIES } from "./finding";
 import type { StackFinding } from "./finding";
 import { findHostTroubles } from "./hosts";
-import { findLeftovers, findStrayData } from "./leftovers";
+import { findAbandonedDisks, findLeftovers, findStrayData } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
 import { findFailedReads } from "./reads";
 import { deferRemedies, findOpenRecovery } from "./recovery";
@@ -48,6 +48,7 @@ const FINDERS: readonly Finder[] = [
   findAppTroubles,
   findStuckDeletions,
   findStrayData,
+  findAbandonedDisks,
   findLeftovers,
   findPendingWork,
 ];

@@ -16,6 +16,7 @@ import { parseSize } from "../../../site/parse/units";
 import { OWN_TOKEN_PREFIX, isResource, viewResource } from "../../pulumi/resources";
 import type { ResourceView } from "../../pulumi/resources";
 import { urnLabel } from "../../pulumi/urn";
+import { describeOrphan } from "../../stack/orphans";
 import type { HostLoss } from "../../stack/hostLoss/losses";
 import type { RetentionStatus } from "../../stack/releasedVolumes";
 import type {
@@ -56,7 +57,7 @@ export interface ObservedStack {
   losses: HostLoss[];
   /** Other resources that are not as recorded. */
   others: OtherStatus[];
-  orphans: { host: string; kind: string; name: string; text: string }[];
+  orphans: { host: string; kind: string; name: string; text: string; isAbandoned?: boolean }[];
   disks: ImageFileSystem[];
   clusterBackups?: ClusterBackupsSeen | undefined;
   backupDuty?: ClusterBackupDuty | undefined;
@@ -185,7 +186,16 @@ export function tabulateStack(
       .filter((one) => !isCalm(one.condition) && !hasNewClaims(one))
       .map(otherStatus),
     orphans: hosts.flatMap(({ orphans }) =>
-      orphans.map(({ host, kind, name, text: what }) => ({ host, kind, name, text: what })),
+      orphans.map((orphan) => {
+        const { host, kind, name, isAbandoned } = orphan;
+        return {
+          host,
+          kind,
+          name,
+          text: describeOrphan(orphan),
+          ...(isAbandoned && { isAbandoned }),
+        };
+      }),
     ),
   };
 }

@@ -177,9 +177,10 @@ probe_nix() {
 # The format of stat for the two parts of an identity: identity.sh.
 IDENTITY='identity\t%n\t%d:%i:%.9W\t%.9Y\n'
 
-# is_from_move TEXT: whether move-target.sh has put this record into the trash, and not the user.
-is_from_move() {
-  case $1 in *'"phase":"retained"'*) ;; *) return 1 ;; esac
+# is_set_aside TEXT: whether a move back or a recovery has put this record into the trash,
+# and not the user.
+is_set_aside() {
+  case $1 in *'"phase":"retained"'* | *'"phase":"abandoned"'*) ;; *) return 1 ;; esac
 }
 
 probe_records() {
@@ -195,7 +196,7 @@ probe_records() {
     name=${name%.json}
     # The administrator may have deleted the share.
     if [ "$kind" = shares ] && [ ! -d "$MICROVMS/$name/etc" ]; then continue; fi
-    if [ "$kind" = trash ] && ! is_from_move "$first"; then continue; fi
+    if [ "$kind" = trash ] && ! is_set_aside "$first"; then continue; fi
     fact record "$kind" "$name" "$first"
   done
   for record in "$STATE"/recovery.*; do
@@ -255,7 +256,7 @@ image_paths() {
   find -H "$MICROVMS" -mindepth 2 -maxdepth 2 -type f ! -path "$UNSAFE" \
     \( -name '*.img' -o -name '*.raw' \) -print 2>/dev/null || true
   for record in "$STATE"/trash/*.json; do
-    if ! first_line "$record" || ! is_from_move "$first"; then continue; fi
+    if ! first_line "$record" || ! is_set_aside "$first"; then continue; fi
     image=${first#*\"image\":\"}
     time=${record##*-}
     printf '%s\n' "${image%%\"*}.trash-${time%.json}"

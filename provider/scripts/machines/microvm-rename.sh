@@ -114,10 +114,10 @@ move_settings() {
     "$GCROOTS/microvm/old-$p_from"
 }
 
-# The images that a move back has set aside are in the renamed directory: move-target.sh.
+# The images that a move back or a recovery has set aside are in the renamed directory.
 move_outdated_records() {
   for found in "$STATE/trash/$p_from".*.json; do
-    if ! grep -Fqs '"phase":"retained"' "$found"; then continue; fi
+    if ! grep -Eqs '"phase":"(retained|abandoned)"' "$found"; then continue; fi
     write_file "$found" 0644 "$(sed "s|\"image\":\"$old/|\"image\":\"$new/|" "$found")"
     move "$found" "$p_name.${found#"$STATE/trash/$p_from."}"
   done

@@ -1,5 +1,5 @@
 # needs: begin identity image-use
-# Deletes an outdated image that a move back has set aside: trash_earlier_images in move-target.sh.
+# Deletes an outdated image that a move back or a recovery has set aside.
 # p_key: the name of its record in the trash
 # p_image: its present path
 record=$STATE/trash/$p_key.json

@@ -12,6 +12,8 @@ import type { StackState } from "../../../operations/stack/state";
 import type { Terminal } from "../../../operations/terminal/terminal";
 import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
 import { StackHosts } from "../../../operations/stack/stackHosts";
+import { observeStack } from "../../../operations/status/observe";
+import { statusOf } from "../../unit/operations/status/statusOf";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
@@ -290,6 +292,58 @@ describe("purge", () => {
     stack.state.clear();
     await expect(runPurge(["kc1"])).rejects.toThrow("was not in the state");
     expectData();
+  });
+});
+
+describe("the disk of an abandoned VM", () => {
+  const NAME = "kc1.var-20270101T000000";
+  const SET_ASIDE = "microvms/kc1/var.img.trash-20270101T000000";
+  const WARNING = /Warning: .*last writes:\n {2}hv1: \S+var.img.trash-\w+\n.*returned-host.md/;
+
+  async function setAside(): Promise<void> {
+    const record = fs.readFileSync(box.path("state/volumes/kc1.var.json"), "utf8");
+    fs.mkdirSync(box.path("state/trash"), { recursive: true });
+    box.write(`state/trash/${NAME}.json`, record.replace('"ready"', '"abandoned"'));
+    box.write(SET_ASIDE, "last writes");
+    mockSite.vms.push({ ...VM, hypervisor: "hv1", volumes: [{ ...VOLUME, protect: false }] });
+    await operator.expectEmptyPreview({});
+  }
+
+  test("is listed by status, whose purge warns and spares the new VM beside it", async () => {
+    await setAside();
+    const flags = { directory: box.path("."), stack: "lab" };
+    const { text } = statusOf(
+      (await observeStack(currentState(), flags, new AbortController().signal)) ?? {},
+    );
+    expect(text).toMatch(/var.img.trash-20270101T000000[^]*only\s+copy[^]*returned-host.md/);
+    const command = `purge ${NAME} --host hv1`;
+    expect(text).toContain(command);
+
+    await expect(runPurge(["kc1"])).rejects.toMatchObject({
+      message: expect.stringContaining("still part of the stack"),
+      remedy: expect.stringMatching(`^To erase only its old disks.* ${command}`),
+    });
+
+    beforeAnswer(() => expect(printed).toMatch(WARNING));
+    await purgeCommand(terminal, [NAME], { ...flags, host: "hv1" });
+    expect([has(SET_ASIDE), has(`state/trash/${NAME}.json`)]).toEqual([false, false]);
+    expectData();
+    await operator.expectEmptyPreview({});
+  });
+
+  test("is named before purge --erase asks", async () => {
+    await setAside();
+    await operator.up({ vm: null });
+    beforeAnswer(() => expect(printed).toMatch(WARNING));
+    await runPurge(["kc1"]);
+    expect(traces()).toEqual([]);
+  });
+
+  test("is listed and erased by destroy --erase", async () => {
+    await setAside();
+    await runDestroy();
+    expect(printed).toMatch(/Data to erase for good:\n(?: .*\n)*.*var.img.trash-20270101T000000/);
+    expect(traces()).toEqual([]);
   });
 });
 
