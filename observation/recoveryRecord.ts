@@ -1,30 +1,42 @@
-/** Keeps the record of a recovery on each hypervisor, so that any machine can continue it. */
+/**
+ * Keeps two records on each hypervisor: that of an open recovery, so that any machine can continue
+ * it, and the marks of the VMs that recoveries have replaced.
+ */
 import { sha256 } from "../base/hash";
 import { refuseNewerRecord } from "../base/record";
 import { urnStackPrefix } from "../base/urn";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { recoveryRecord } from "../contract/recovery";
 import type { RecoveryRecord } from "../contract/recovery";
+import { formatVmMarks, parseVmMarks } from "../contract/vmMarks";
+import type { VmMark } from "../contract/vmMarks";
 import type { ReadContext } from "./connections";
 import { contactableHosts } from "./guests";
 
+type Action = "read" | "write" | "remove";
+
+/** The ends of the two file names. */
+const openRecoveryKey = (urn: string): string => sha256(urnStackPrefix(urn));
+const vmMarksKey = (urn: string): string => `${openRecoveryKey(urn)}.vms`;
+
+/** Returns the record of each host that has one. */
 async function askHosts(
   context: ReadContext,
-  action: RecoveryRecordAction,
-  record = "",
+  parameters: { stack: string; action: Action; record?: string },
+  hosts = contactableHosts(context),
 ): Promise<string[]> {
-  const answers = contactableHosts(context).map((host) =>
-    accessRecoveryRecord(context, host, action, record),
+  const answers = hosts.map((host) =>
+    context.pool.get(host).ask(context, "recovery-record", { record: "", ...parameters }),
   );
-  return (await Promise.all(answers)).flat();
+  const lines = (await Promise.all(answers)).flat();
+  return lines.flatMap((line) => /^record\t(.*)/.exec(line)?.[1] ?? []);
 }
 
 /** Undefined unless a recovery was interrupted. */
 export async function readRecoveryRecord(
   context: ReadContext,
 ): Promise<RecoveryRecord | undefined> {
-  const lines = await askHosts(context, "read");
-  const text = lines.find((line) => line.startsWith("record\t"))?.split("\t")[1];
+  const [text] = await askHosts(context, { stack: openRecoveryKey(context.urn), action: "read" });
   if (text === undefined) return undefined;
   refuseNewerRecord("the record of an interrupted recovery", text);
   return recoveryRecord.parse(JSON.parse(text));
@@ -34,27 +46,35 @@ export async function writeRecoveryRecord(
   context: ReadContext,
   record: RecoveryRecord,
 ): Promise<void> {
-  await askHosts(context, "write", JSON.stringify(record));
+  const stack = openRecoveryKey(context.urn);
+  await askHosts(context, { stack, action: "write", record: JSON.stringify(record) });
 }
 
 export async function removeRecoveryRecord(context: ReadContext): Promise<void> {
-  await askHosts(context, "remove");
+  await askHosts(context, { stack: openRecoveryKey(context.urn), action: "remove" });
 }
 
-export type RecoveryRecordAction = "read" | "write" | "remove";
-
-const stackDigest = (urn: string): string => sha256(urnStackPrefix(urn));
-
 export const hasRecoveryRecord = ({ recoveries = [] }: HostFacts, urn: string): boolean =>
-  recoveries.includes(stackDigest(urn));
+  recoveries.includes(openRecoveryKey(urn));
 
-/** Returns the lines that the script has printed. */
-export function accessRecoveryRecord(
+export async function readVmMarks(context: ReadContext): Promise<VmMark[]> {
+  const texts = await askHosts(context, { stack: vmMarksKey(context.urn), action: "read" });
+  return texts.flatMap(parseVmMarks);
+}
+
+export async function writeVmMarks(context: ReadContext, marks: readonly VmMark[]): Promise<void> {
+  if (marks.length === 0) return;
+  const stack = vmMarksKey(context.urn);
+  await askHosts(context, { stack, action: "write", record: formatVmMarks(marks) });
+}
+
+/** Removes both records from a host that leaves the stack, if its facts show them. */
+export async function removeRecoveryRecordsFrom(
   context: ReadContext,
   host: string,
-  action: RecoveryRecordAction,
-  record = "",
-): Promise<readonly string[]> {
-  const parameters = { stack: stackDigest(context.urn), action, record };
-  return context.pool.get(host).ask(context, "recovery-record", parameters);
+  { recoveries = [] }: HostFacts,
+): Promise<void> {
+  for (const stack of [openRecoveryKey(context.urn), vmMarksKey(context.urn)]) {
+    if (recoveries.includes(stack)) await askHosts(context, { stack, action: "remove" }, [host]);
+  }
 }

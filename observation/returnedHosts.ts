@@ -21,12 +21,13 @@ import { ownVms } from "./stackRecords";
 const LOOK_SECONDS = 8;
 
 /** Whether the VM runs, or starts with its host. The record of a move keeps it from starting. */
-function isLive(facts: HostFacts, name: string): boolean {
+export function isVmLive(facts: HostFacts, name: string): boolean {
   const vm = facts.vms.get(name);
   return !isVmDown(vm) || (vm?.autostart === true && vmMoveRecord(facts, name) === undefined);
 }
 
-function describeOldVms(host: string, found: readonly string[]): FaultAndRemedy | undefined {
+/** The fault of old VMs that are live, with the commands that keep them off. */
+export function describeOldVms(host: string, found: readonly string[]): FaultAndRemedy | undefined {
   // The host supplies the names, and the user pastes them into a shell.
   const vms = found.filter((vm) => nameField.safeParse(vm).success);
   if (vms.length === 0) return undefined;
@@ -62,7 +63,7 @@ export async function lookAtForgottenHost(
     elsewhere.includes(vm) || isController(pool.config.cluster?.members[vm]?.role);
   return describeOldVms(
     host,
-    ownVms(facts, urn).filter((vm) => isRival(vm) && isLive(facts, vm)),
+    ownVms(facts, urn).filter((vm) => isRival(vm) && isVmLive(facts, vm)),
   );
 }
 
@@ -74,7 +75,7 @@ export async function refuseOldTwins(
   strays: readonly string[],
 ): Promise<void> {
   const { pool } = context;
-  const live = strays.filter((vm) => isLive(facts, vm));
+  const live = strays.filter((vm) => isVmLive(facts, vm));
   if (live.length === 0) return;
   const open = pool.names().filter((name) => pool.closed(name) === undefined);
   const all = await Promise.all(open.map((name) => pool.get(name).read(context)));

@@ -69,6 +69,11 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
     .option("--skip-unreadable", "go on without the backups that cannot be opened")
     .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
+    .option(
+      "--keep <vms...>",
+      "go on with these VMs, also if an earlier recovery has replaced them",
+    )
+    .option("--abandon <vms...>", "set the disks of these VMs aside, and make the VMs anew")
     .action(async (flags: RecoverFlags) => {
       const { recoverCommand } = await import("../../operations/recover/command.js");
       end(await recoverCommand(terminal, await shared(), flags));

@@ -46,6 +46,7 @@ const stored = z
     time: z.string(),
     hostname: z.string().default(""),
     paths: z.array(z.string()),
+    tags: z.array(z.string()).nullish(),
     summary: summary.optional(),
   })
   .transform(({ summary, ...snapshot }) => ({

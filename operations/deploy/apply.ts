@@ -26,7 +26,7 @@ import {
   isPlanEmpty,
   showPlanOrRefuse,
   takeBaselineOfPlan,
-  warnIfFoundingPastBackups,
+  checkPlanAgainstBackups,
 } from "./up";
 
 export interface ApplyFlags extends JobLockFlags {
@@ -85,7 +85,7 @@ async function applyReviewed(
   const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
   showPlanOrRefuse(terminal, now, now.run.hash);
   if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
-  await warnIfFoundingPastBackups(terminal, flags, now.model);
+  await checkPlanAgainstBackups(terminal, flags, now.model);
   const takesOver = now.model.takenOverVms !== undefined;
   if (isPlanEmpty(now)) {
     terminal.note("There is nothing to review. The run records new stack outputs and aliases.");

@@ -72,7 +72,7 @@ async function planAndApply(
   showPlanOrRefuse(terminal, plan, "");
   if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
   check?.(plan);
-  await warnIfFoundingPastBackups(terminal, flags, plan.model);
+  await checkPlanAgainstBackups(terminal, flags, plan.model);
 
   const agreed = await obtainConsent(terminal, flags, plan);
   if (agreed === undefined) return EXIT.notReviewed;
@@ -136,12 +136,16 @@ async function end(
   return EXIT.done;
 }
 
-/** Loads the reader of backups only for a plan that founds a cluster. */
-export async function warnIfFoundingPastBackups(
+/** Loads the reader of backups only for a plan that takes VMs over, or founds a cluster. */
+export async function checkPlanAgainstBackups(
   terminal: Terminal,
   flags: StackFlags,
-  { cluster }: PreviewModel,
+  { cluster, takenOverVms }: PreviewModel,
 ): Promise<void> {
+  if (takenOverVms !== undefined) {
+    const { refuseAbandonedTakeover } = await import("../recover/vms/takeover.js");
+    await refuseAbandonedTakeover(terminal, flags);
+  }
   if (!cluster?.steps.some(({ action }) => action === "found")) return;
   const { warnOfBackupsBeforeFounding } = await import("../backups/cluster/beforeFounding.js");
   await warnOfBackupsBeforeFounding(terminal, flags);

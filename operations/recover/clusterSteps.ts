@@ -13,7 +13,7 @@ import { CliError, EXIT } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 import { removeLostMembers, setLostClusterAside } from "../../provider/commands/recover";
 import type { SurveyedMember } from "../../provider/commands/recover";
-import { hasLostCluster } from "./losses";
+import { hasLostCluster, listAbandonedInTheWay, listKeptVms } from "./losses";
 import { CONTINUE_RECOVERY, changedSincePlan, runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
 import { surveySiteMembers } from "./site";
@@ -25,13 +25,14 @@ export async function removeLossesFromState({ flags, model, plan }: Recovery): P
   const { recorded } = plan.survey;
   const exported = await exportState(flags);
   if (recorded === undefined) return exported;
+  const misplaced = [...losses.newVms, ...losses.unreplaced, ...listKeptVms(plan.survey)].filter(
+    ({ name, host }) => (recorded.vms[name] ?? host) !== host,
+  );
   const repaired = withoutLostResources(exported, {
     lostHosts: model.hypervisors
       .filter(({ name }) => [...losses.gone, ...losses.reinstalled].includes(name))
       .flatMap(({ name, renamedFrom = name }) => [name, renamedFrom]),
-    lostVms: [...losses.newVms, ...losses.unreplaced]
-      .filter(({ name, host }) => (recorded.vms[name] ?? host) !== host)
-      .map(({ name }) => name),
+    lostVms: [...misplaced, ...listAbandonedInTheWay(plan.survey)].map(({ name }) => name),
     endsCluster: losses.isClusterLost && backup?.verified.caFingerprint !== recorded.caFingerprint,
     hosts: providerHostsJson(model.hypervisors),
     cluster: model.cluster && clusterJson(model),

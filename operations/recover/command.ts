@@ -17,7 +17,8 @@ import { confirmByTypingName } from "../terminal/question";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { findSiteLosses } from "./losses";
+import { findSiteLosses, listAbandonedInTheWay } from "./losses";
+import type { SiteSurvey } from "./losses";
 import { planRecovery } from "./plan";
 import type { RecoveryOptions, RecoveryPlan } from "./plan";
 import { formatRecoveryPlan } from "./planText";
@@ -110,13 +111,18 @@ async function requireSameLosses(
   site: SiteAccess,
   state: StackState | undefined,
   plan: RecoveryPlan,
-  { lostDisk = [] }: RecoveryOptions,
+  options: RecoveryOptions & { scratch: string },
 ): Promise<void> {
   await requireSameSite(site);
   await withSiteHosts(site, async (context) => {
-    const survey = await surveySite(context, site, state);
-    const losses = findSiteLosses(survey, lostDisk);
-    if (!isDeepStrictEqual(losses, plan.losses)) throw changedSincePlan("what is lost");
+    const { backups } = plan.survey;
+    const survey = await surveySite(context, site, state, { ...options, backups });
+    const losses = findSiteLosses(survey);
+    const listOld = (one: SiteSurvey): unknown[] =>
+      listAbandonedInTheWay(one).map(({ name, born, lastWrite }) => [name, born, lastWrite]);
+    if (!isDeepStrictEqual([losses, listOld(survey)], [plan.losses, listOld(plan.survey)])) {
+      throw changedSincePlan("what is lost");
+    }
     await refuseAnsweringVms(context, site.model, survey, losses);
   });
 }

@@ -2,16 +2,24 @@
  * Decides what a site has lost. Pure. Whatever could not be read counts as surviving.
  *
  * Example: hv2 has `forget: true`, and the site now has kc1 and kw2 on hv1, which lacks them. So
- * both VMs are lost. kc1 was the only controller, so the cluster is lost too.
+ * both VMs are lost. kc1 was the only controller, so the cluster is lost too. The same holds if hv1
+ * has VMs of these names that the site has abandoned: vms/identity.ts.
  */
 import { moveRecordPath } from "../../clients/host/vmPlace";
 import { quorumSize } from "../../clients/k0s/members";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
+import type { VmMark } from "../../contract/vmMarks";
 import type { SurveyedMember } from "../../provider/commands/recover";
+import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
 import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost } from "./cluster/survey";
+import { judgeFoundVms, listKnownMarks } from "./vms/identity";
+import type { JudgedVm } from "./vms/identity";
+import type { RecordedVm } from "./vms/survey";
+import { refuseDoubtfulVms, refuseLiveAbandonedVms, refuseUnfitChoices } from "./vms/text";
+import type { OwnerChoices } from "./vms/text";
 
 export interface PlacedVm {
   name: string;
@@ -24,12 +32,14 @@ export interface RecordedSite {
   hosts: Record<string, { machineId: string; hasSameKey: boolean }>;
   /** VM -> its host. */
   vms: Record<string, string>;
+  identities: Record<string, RecordedVm>;
   /** The addresses of the controllers. */
   controllers: string[];
   caFingerprint: string | undefined;
 }
 
-export interface SiteSurvey {
+/** The site as it was read, with each VM that has the right name. */
+export interface SiteReading {
   /** The hosts with `forget: true`. */
   forgotten: string[];
   /** Those that have answered. */
@@ -39,6 +49,16 @@ export interface SiteSurvey {
   members: SurveyedMember[];
   /** Undefined without a state. */
   recorded: RecordedSite | undefined;
+  /** Those on the hosts. */
+  marks: VmMark[];
+  /** Those of the cluster that could be listed. */
+  backups: readonly ClusterBackupName[];
+}
+
+/** Its hosts and members lack the abandoned VMs. */
+export interface SiteSurvey extends SiteReading {
+  judged: JudgedVm[];
+  choices: OwnerChoices;
 }
 
 export interface SiteLosses {
@@ -53,10 +73,77 @@ export interface SiteLosses {
   isClusterLost: boolean;
 }
 
-/** `lostDisks`: the hosts of which the user says that their disk is lost. */
-export function findSiteLosses(survey: SiteSurvey, lostDisks: readonly string[]): SiteLosses {
-  const { forgotten, hosts, vms, recorded } = survey;
-  refuseUnmountedDisks(survey, lostDisks);
+const clockOfSite = ({ hosts }: SiteReading): number =>
+  Math.min(...hosts.map(({ clockSeconds }) => clockSeconds));
+
+/** Tells the site's VMs from their namesakes. All further decisions see only the former. */
+export function leaveOutAbandonedVms(reading: SiteReading, choices: OwnerChoices): SiteSurvey {
+  const { hosts, vms, members, recorded, marks, backups } = reading;
+  const judged = judgeFoundVms({
+    found: hosts.flatMap(({ found }) => found),
+    placed: Object.fromEntries(vms.map(({ name, host }) => [name, host])),
+    controllers: members.filter(({ role }) => isController(role)).map(({ name }) => name),
+    recorded: recorded?.identities,
+    marks,
+    backups,
+    keep: choices.keep ?? [],
+    abandon: choices.abandon ?? [],
+    now: clockOfSite(reading),
+  });
+  const isAbandoned = (vm: string, host: string): boolean =>
+    judged.some((one) => one.name === vm && one.host === host && one.verdict === "abandoned");
+  return {
+    ...reading,
+    judged,
+    choices,
+    hosts: hosts.map((host) => {
+      const own = Object.entries(host.vms).filter(([vm]) => !isAbandoned(vm, host.name));
+      return { ...host, vms: Object.fromEntries(own) };
+    }),
+    members: members.map((member): SurveyedMember => {
+      if (!isAbandoned(member.name, member.host)) return member;
+      const unread = { caFingerprint: undefined, peers: undefined, isBeingRestored: false };
+      return { ...member, ...unread, data: "no", answers: false, isReachable: false };
+    }),
+  };
+}
+
+/** The VMs that a host has where the site places them. */
+export const listPlacedVms = ({ judged, vms }: SiteSurvey): JudgedVm[] =>
+  judged.filter((one) => vms.some(({ name, host }) => name === one.name && host === one.host));
+
+export const listAbandonedInTheWay = (survey: SiteSurvey): JudgedVm[] =>
+  listPlacedVms(survey).filter(({ verdict }) => verdict === "abandoned");
+
+export const listKeptVms = (survey: SiteSurvey): JudgedVm[] =>
+  listPlacedVms(survey).filter(({ name }) => survey.choices.keep?.includes(name));
+
+export const listAbandonedControllers = ({ judged, members }: SiteSurvey): AbandonedController[] =>
+  judged.filter(
+    (one) =>
+      one.verdict === "abandoned" &&
+      members.some(({ name, role }) => name === one.name && isController(role)),
+  );
+
+/** All known marks, and those of the VMs that this recovery makes anew or keeps. */
+export function listMarksOfRecovery(survey: SiteSurvey, { newVms }: SiteLosses): VmMark[] {
+  const at = clockOfSite(survey);
+  // A VM can be absent while its volumes are there, for example after an interrupted recovery.
+  const continued = listPlacedVms(survey).filter(({ verdict }) => verdict !== "abandoned");
+  const replaced = newVms.filter(({ name }) => !continued.some((one) => one.name === name));
+  return [
+    ...replaced.map(({ name }) => ({ vm: name, at })),
+    ...listKeptVms(survey).map(({ name, born }) => ({ vm: name, at, born })),
+    ...listKnownMarks(survey),
+  ];
+}
+
+export function findSiteLosses(survey: SiteSurvey): SiteLosses {
+  const { forgotten, hosts, vms, recorded, judged, choices } = survey;
+  refuseUnmountedDisks(survey, choices.lostDisk ?? []);
+  const placed = listPlacedVms(survey);
+  refuseUnfitChoices(choices, placed);
+  refuseDoubtfulVms(placed, choices);
   const absent = vms.filter(({ name, host }) => {
     const own = hosts.find((one) => one.name === host);
     return own === undefined ? forgotten.includes(host) : !(name in own.vms);
@@ -69,6 +156,7 @@ export function findSiteLosses(survey: SiteSurvey, lostDisks: readonly string[])
   };
   for (const vm of absent) refuseSurvivorElsewhere(vm, hosts);
   for (const vm of vms) refuseOutdatedCopy(vm, hosts);
+  refuseLiveAbandonedVms(judged, placed, choices);
   return { ...losses, isClusterLost: hasLostCluster(survey) };
 }
 
@@ -99,8 +187,8 @@ function refuseOutdatedCopy({ name, host }: PlacedVm, hosts: readonly SurveyedHo
   if (!hosts.some((one) => one.name === host && one.outdated.includes(name))) return;
   refuseRecovery(
     `${host} has an outdated copy of ${name}, which a move has left`,
-    `To go on with that data, delete ${moveRecordPath(name)} on ${host}. To use the backups ` +
-      `instead, erase it: ${ownCommand(`purge --erase ${name} --host ${host}`)}\n  ` +
+    `To go on with that data, delete ${moveRecordPath(name)} on ${host}, and add --keep ${name}. ` +
+      `To use the backups instead, erase it: ${ownCommand(`purge --erase ${name} --host ${host}`)}\n  ` +
       "Then repeat this command.",
   );
 }

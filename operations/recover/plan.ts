@@ -23,7 +23,13 @@ import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { planClaimsForRecovery } from "./claimPlan";
 import { surveyVolumes } from "./cluster/volumes";
 import type { SurveyedVolume } from "./cluster/volumes";
-import { findSiteLosses, requireReplaceableCluster } from "./losses";
+import {
+  findSiteLosses,
+  listAbandonedControllers,
+  listAbandonedInTheWay,
+  listKeptVms,
+  requireReplaceableCluster,
+} from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { observeClaimFacts } from "./observeClaims";
 import type { KnownVolumes } from "./observeClaims";
@@ -36,12 +42,12 @@ import {
   refuseWithoutLostCluster,
 } from "./refusals";
 import { refuseAnsweringVms, surveySite } from "./site";
+import type { OwnerChoices } from "./vms/text";
 
-export interface RecoveryOptions {
+export interface RecoveryOptions extends OwnerChoices {
   /** The file or the name of a backup of the cluster. Default: the newest one that is found. */
   backup?: string;
   identity?: string;
-  lostDisk?: string[];
   newCluster?: boolean;
   skipUnreadable?: boolean;
 }
@@ -78,7 +84,7 @@ export async function planRecovery(
   refuseUnfitRequest(model, damage, options);
   if (isIntact(damage)) return undefined;
   await refuseAnsweringVms(context, model, survey, losses);
-  await refuseCrowdedHosts(context, model, losses);
+  await refuseCrowdedHosts(context, model, losses, listAbandonedInTheWay(survey));
 
   const search = await prepareBackupSearch(site, options);
   const needsBackup = losses.isClusterLost && options.newCluster !== true;
@@ -104,10 +110,10 @@ async function observeDamage(
   context: Context,
   site: SiteAccess,
   state: StackState | undefined,
-  { lostDisk = [] }: RecoveryOptions,
+  options: RecoveryOptions & { scratch: string },
 ): Promise<Damage> {
-  const survey = await surveySite(context, site, state);
-  const losses = findSiteLosses(survey, lostDisk);
+  const survey = await surveySite(context, site, state, options);
+  const losses = findSiteLosses(survey);
   const damage = { survey, losses, record: await readRecoveryRecord(context), live: undefined };
   if (!survey.members.some(({ answers }) => answers)) return damage;
   const all = await listPersistentVolumes(context.pool.cluster().objects(context));
@@ -161,11 +167,13 @@ async function readVolumesOfBackup(
   return { cluster: { state: "from backup", made: made.getTime() }, all, surveyed };
 }
 
-function hasLostMachines({ recorded }: SiteSurvey, losses: SiteLosses): boolean {
+export function hasLostMachines(survey: SiteSurvey, losses: SiteLosses): boolean {
+  const { recorded } = survey;
   const { gone, reinstalled, newVms, isClusterLost } = losses;
   // An older state can lack the host on which a VM was lost.
   const hasMoved = newVms.some(({ name, host }) => (recorded?.vms[name] ?? host) !== host);
-  return isClusterLost || hasMoved || gone.length + reinstalled.length > 0;
+  const exchanged = [...listAbandonedInTheWay(survey), ...listKeptVms(survey)];
+  return isClusterLost || hasMoved || gone.length + reinstalled.length + exchanged.length > 0;
 }
 
 /** A VM that no host has can still have its images, for example after a destroy. */
@@ -204,10 +212,11 @@ async function surveyAppVolumes(
 async function chooseClusterBackup(
   context: Context,
   { cluster }: SiteModel,
-  { members, recorded }: SiteSurvey,
+  survey: SiteSurvey,
   search: BackupSearch,
   { backup: given, identity }: RecoveryOptions,
 ): Promise<OpenedClusterBackup | undefined> {
+  const { members, recorded } = survey;
   const stated = cluster?.caFingerprint && withFingerprintColons(cluster.caFingerprint);
   const ofSurvivor = members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint;
   const wanted = {
@@ -215,7 +224,12 @@ async function chooseClusterBackup(
     caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
     identities: findBackupIdentities(search.scratch, search.ageKey, identity),
   };
-  const sources = await listClusterBackupsToTry(context, search, given);
+  const sources = await listClusterBackupsToTry(
+    context,
+    search,
+    given,
+    listAbandonedControllers(survey),
+  );
   const found = await openNewestClusterBackup(sources, wanted, search);
   if (found !== undefined || sources.length === 0) return found;
   refuseRecovery(

@@ -3,7 +3,9 @@ import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { describeClaimFate, describeUnusedData } from "./claimText";
+import { listPlacedVms } from "./losses";
 import type { RecoveryPlan } from "./plan";
+import { describeJudgedVms } from "./vms/text";
 
 type Row = [subject: string, fate: string];
 
@@ -53,6 +55,8 @@ function headLines({ survey, losses, record }: RecoveryPlan): string[] {
         "state, stop here, and log in to that one.",
     );
   }
+  const hasLostHost = survey.forgotten.length + empty.length > 0;
+  lines.push(...describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost));
   return lines.length > 0 ? lines : ["All hosts answer, but data is lost."];
 }
 

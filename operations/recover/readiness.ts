@@ -11,16 +11,22 @@ import type { SiteModel } from "../../site/model";
 import { runHostCheck, collectHostDemand } from "../../provider/commands/hostChecks";
 import { refuseRecovery } from "../terminal/errors";
 import type { SiteLosses } from "./losses";
+import type { FoundVm } from "./vms/survey";
 
+/** `abandoned`: the VMs whose images stay beside the new ones. */
 export async function refuseCrowdedHosts(
   context: Context,
   { hypervisors, vms }: SiteModel,
   { newVms }: SiteLosses,
+  abandoned: readonly FoundVm[],
 ): Promise<void> {
   for (const hypervisor of hypervisors) {
     const { name: host, checks } = hypervisor;
     if (!newVms.some((vm) => vm.host === host)) continue;
-    const facts = await context.pool.get(host).read(context);
+    const read = await context.pool.get(host).read(context);
+    const old = abandoned.flatMap((vm) => (vm.host === host ? vm.images : []));
+    const images = new Map([...read.images].filter(([path]) => !old.includes(path)));
+    const facts = { ...read, images };
     const own = vms.filter((vm) => vm.hypervisor === host);
     const wanted = { ...hostLinks(hypervisor), ...hostCapacityInputs(hypervisor, own), host };
     const required = { ...wanted, ...collectHostDemand(facts, wanted, context.urn) };

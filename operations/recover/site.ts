@@ -6,30 +6,79 @@ import { k0sDataVolumes } from "../../components/providerInputs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
+import { readVmMarks } from "../../observation/recoveryRecord";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { findAnsweringAddresses, surveyMembers } from "../../provider/commands/recover";
 import type { SurveyedMember } from "../../provider/commands/recover";
 import type { SiteModel } from "../../site/model";
+import { findClusterBackups } from "../backups/cluster/search";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";
 import { withRevealedSecrets } from "../stack/stack";
 import type { StackState } from "../stack/state";
+import { readTreeOffline } from "../stack/tree";
 import { refuseRecovery } from "../terminal/errors";
 import { surveyHostForRecovery } from "./cluster/survey";
 import type { SurveyedHost } from "./cluster/survey";
-import type { RecordedSite, SiteLosses, SiteSurvey } from "./losses";
+import { leaveOutAbandonedVms } from "./losses";
+import type { RecordedSite, SiteLosses, SiteReading, SiteSurvey } from "./losses";
+import { listRecordedVms } from "./vms/survey";
+import type { OwnerChoices } from "./vms/text";
 
 export const surveySiteMembers = (
   context: Context,
   { vms }: SiteModel,
 ): Promise<SurveyedMember[]> => surveyMembers(context, k0sDataVolumes(vms));
 
+/** `backups`: those of an earlier survey. `scratch`: a private directory. */
+type SurveyOptions = OwnerChoices & { scratch: string; backups?: SiteReading["backups"] };
+
 /** Throws if a host is silent. */
 export async function surveySite(
   context: Context,
+  site: SiteAccess,
+  state: StackState | undefined,
+  { lostDisk = [], keep = [], abandon = [], scratch, backups }: SurveyOptions,
+): Promise<SiteSurvey> {
+  const reading = await readSite(context, site, state);
+  const listed =
+    backups ?? (isAsRecorded(reading) ? [] : await listBackupsAsWitnesses(context, site, scratch));
+  return leaveOutAbandonedVms({ ...reading, backups: listed }, { lostDisk, keep, abandon });
+}
+
+/** Whether each host of the state has its VMs. Then no namesake can have taken the place of one. */
+function isAsRecorded({ recorded, hosts }: Omit<SiteReading, "backups">): boolean {
+  if (recorded === undefined) return false;
+  const hasVm = ([vm, host]: [string, string]): boolean =>
+    hosts.some(({ name, vms }) => name === host && vm in vms);
+  const isThere = (host: string): boolean =>
+    hosts.some(({ name, hasRecords }) => name === host && hasRecords);
+  return Object.keys(recorded.hosts).every(isThere) && Object.entries(recorded.vms).every(hasVm);
+}
+
+/** What cannot be listed tells nothing. A later step refuses it, if it needs these backups. */
+async function listBackupsAsWitnesses(
+  context: Context,
+  { model, flags, signal }: SiteAccess,
+  scratch: string,
+): Promise<SiteReading["backups"]> {
+  if (model.cluster === undefined) return [];
+  const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
+  const objects = tree?.read.objects ?? [];
+  return findClusterBackups(context, {
+    objects,
+    scratch,
+    signal,
+    skipsUnreadable: true,
+    remarks: [],
+  });
+}
+
+async function readSite(
+  context: Context,
   { model, config }: SiteAccess,
   state: StackState | undefined,
-): Promise<SiteSurvey> {
+): Promise<Omit<SiteReading, "backups">> {
   const open = model.hypervisors.filter(({ forget, maintenance }) => !forget && !maintenance);
   if (open.length === 0) {
     refuseRecovery(
@@ -38,7 +87,10 @@ export async function surveySite(
         "Or add a host.",
     );
   }
-  const answers = await Promise.all(open.map(({ name }) => surveyHostForRecovery(context, name)));
+  const running = model.vms.filter((vm) => vm.running).map(({ name }) => name);
+  const answers = await Promise.all(
+    open.map(({ name }) => surveyHostForRecovery(context, name, running)),
+  );
   const hosts = answers.map((host): SurveyedHost => {
     if ("silence" in host) refuseRecovery(host.silence, unreadHostRemedy(host.name));
     return host;
@@ -48,6 +100,7 @@ export async function surveySite(
     hosts,
     vms: model.vms.map(({ name, hypervisor, ip }) => ({ name, host: hypervisor, address: ip })),
     members: await surveySiteMembers(context, model),
+    marks: await readVmMarks(context),
     recorded: state && readRecordedSite(state, config),
   };
 }
@@ -56,8 +109,16 @@ export async function surveySite(
 export const unreadHostRemedy = (host: string): string =>
   `If ${host} comes back, nothing on it is lost: start it.\n  ${goneHostRemedy(host)}`;
 
-function readRecordedSite({ resources, config }: StackState, now: ProviderConfig): RecordedSite {
-  const site: RecordedSite = { hosts: {}, vms: {}, controllers: [], caFingerprint: undefined };
+function readRecordedSite(state: StackState, now: ProviderConfig): RecordedSite {
+  const { resources, config } = state;
+  const identities = listRecordedVms(state.declared ?? [], now);
+  const site: RecordedSite = {
+    hosts: {},
+    vms: {},
+    identities,
+    controllers: [],
+    caFingerprint: undefined,
+  };
   for (const { inputs, outputs } of selectResources(resources, "Hypervisor")) {
     const { host: former = "" } = inputs;
     const host = hostNameNow(now, former);

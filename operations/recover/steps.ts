@@ -29,6 +29,7 @@ import type { RecoveryPlan } from "./plan";
 import { isRecordRecent } from "./record";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
+import { markVmsInCluster, setAbandonedVmsAside } from "./vms/steps";
 
 const APPS_SECONDS = 300;
 
@@ -46,6 +47,7 @@ export async function carryOutRecovery(
   const recovery: Recovery = { ...site, plan, record: buildRecord(plan), onStart };
 
   await recordBeginning(recovery);
+  await setAbandonedVmsAside(recovery);
   const state = await removeLossesFromState(recovery);
   if (plan.losses.isClusterLost) {
     await startMachines(recovery, state);
@@ -53,6 +55,7 @@ export async function carryOutRecovery(
   }
   await clearLostMembers(recovery);
   await deployWithoutData(recovery);
+  await markVmsInCluster(recovery);
   const failed = await giveClaimsTheirData(recovery);
   const missing = await findDataStillMissing(recovery, failed);
   const areAppsReady = missing.claims.length === 0 && (await awaitApps(recovery));

@@ -12,6 +12,9 @@ import { readKeptK0sData } from "../resources/k0sCluster/keptData";
 import { keepVolumesOfLostNode } from "../rollout/endingPods";
 import { isRestoreBegun } from "./restore";
 import { probeLanAddresses } from "../resources/shared/lan";
+import { recordUrnPrefix } from "../resources/vm/rename";
+
+const ABANDON_SECONDS = 600;
 
 export interface SurveyedMember extends ClusterMember {
   name: string;
@@ -58,6 +61,27 @@ export function surveyMembers(
     };
   };
   return Promise.all(Object.entries(context.pool.config.cluster?.members ?? {}).map(survey));
+}
+
+/**
+ * Uninstalls a stopped VM, and gives its images other names. `since`: when it was abandoned, in
+ * seconds since the epoch.
+ */
+export async function setAbandonedVmAside(
+  context: Context,
+  { name, host, since }: { name: string; host: string; since: number },
+): Promise<void> {
+  const { cluster } = context.pool.config;
+  const client = context.pool.get(host);
+  const { machineId } = await client.read(context);
+  const parameters = {
+    name,
+    stack: recordUrnPrefix(context.urn),
+    cluster: cluster && isController(cluster.members[name]?.role) ? cluster.name : "",
+    since: `${new Date(since * 1000).toISOString().replace(/[-:]|\.\d+/g, "")}.tar.gz.age`,
+  };
+  const operation = { script: "microvm-abandon", machineId, parameters, seconds: ABANDON_SECONDS };
+  await retryWhileLate(context, () => client.operate(context, operation));
 }
 
 /** Those of the addresses that answer in the networks of a host. */

@@ -5,6 +5,7 @@ import { basename, join } from "node:path";
 import { readClaimRecords } from "../../../clients/k8up/receipts";
 import type { ClaimSnapshot, StoredSnapshot } from "../../../clients/k8up/receipts";
 import { getOrCreate } from "../../../contract/collections";
+import { parseVmMarks } from "../../../contract/vmMarks";
 import type { TreeObject } from "../../../gitops/tree/objects";
 import { listBackups } from "../../../observation/backups";
 import { fetchBackup } from "../../../provider/backup/backups";
@@ -14,7 +15,7 @@ import { xdgConfigHome } from "../../terminal/passphrase";
 import { BackupKeyError, verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
 import { chooseClusterLine } from "./lines";
-import type { ClusterBackupName } from "./lines";
+import type { AbandonedController, ClusterBackupName } from "./lines";
 import { ResticReader, findClaimStores, findClusterStore } from "./store";
 
 export interface BackupSearch {
@@ -68,6 +69,7 @@ export async function findClusterBackups(
   const sources: ClusterBackupSource[] = backups.flatMap((backup) =>
     backup.hosts.map((host) => ({
       name: backup.name,
+      host,
       place: `on ${host}`,
       fetch: (file: string) =>
         fetchBackup(context.pool, context, { ...backup, hosts: [host] }, createWriteStream(file)),
@@ -82,6 +84,7 @@ export async function findClusterBackups(
         sources.push({
           name,
           identity: snapshot.hostname,
+          marks: parseVmMarks(snapshot.tags?.join() ?? ""),
           place: "in the store",
           fetch: (to) => reader.download(snapshot, to),
         });
@@ -98,6 +101,7 @@ export async function listClusterBackupsToTry(
   context: Context,
   search: BackupSearch,
   given: string | undefined,
+  abandoned: readonly AbandonedController[],
 ): Promise<ClusterBackupSource[]> {
   const isFile = given !== undefined && existsSync(given);
   const all = isFile ? [] : await findClusterBackups(context, search);
@@ -106,7 +110,7 @@ export async function listClusterBackupsToTry(
     const fetch = (copy: string): Promise<void> => copyFile(given, copy);
     return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
   }
-  const { own, remark } = chooseClusterLine(all);
+  const { own, remark } = chooseClusterLine(all, abandoned);
   if (remark !== undefined) search.remarks.push(remark);
   return own;
 }

@@ -5,6 +5,8 @@ import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { hostHasStackRecords } from "../../../observation/stackRecords";
+import { listFoundVms } from "../vms/survey";
+import type { FoundVm } from "../vms/survey";
 
 export interface SurveyedHost {
   name: string;
@@ -15,12 +17,17 @@ export interface SurveyedHost {
   vms: Record<string, boolean>;
   /** The VMs of which a move has left an outdated or unfinished copy here. */
   outdated: string[];
+  found: FoundVm[];
 }
 
-/** Returns why a host is silent. Throws any other error, such as that of a wrong key. */
+/**
+ * Returns why a host is silent. Throws any other error, such as that of a wrong key. `running`: the
+ * VMs that the site wants to run.
+ */
 export async function surveyHostForRecovery(
   context: Context,
   name: string,
+  running: readonly string[],
 ): Promise<SurveyedHost | { name: string; silence: string }> {
   try {
     const facts = await context.pool.get(name).read(context);
@@ -32,7 +39,16 @@ export async function surveyHostForRecovery(
     const outdated = [...records.keys()]
       .flatMap((key) => /^moves\/(.+)/.exec(key)?.[1] ?? [])
       .filter((vm) => ["left", "arriving"].includes(vmMoveRecord(facts, vm)?.phase ?? ""));
-    return { name, machineId, clockSeconds, hasRecords, outdated, vms: Object.fromEntries(vms) };
+    const found = listFoundVms(name, facts, { urn: context.urn, running });
+    return {
+      name,
+      machineId,
+      clockSeconds,
+      hasRecords,
+      outdated,
+      found,
+      vms: Object.fromEntries(vms),
+    };
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
     return { name, silence: errorText(error).split("\n")[0] ?? "" };

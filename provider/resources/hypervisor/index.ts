@@ -15,7 +15,7 @@ import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import { hypervisorNameField } from "../../../contract/resources/placement";
 import { requireMachineId } from "../../../observation/machineId";
-import { accessRecoveryRecord, hasRecoveryRecord } from "../../../observation/recoveryRecord";
+import { removeRecoveryRecordsFrom } from "../../../observation/recoveryRecord";
 import { parseImportedInputs, notAnId } from "../shared/fields";
 import { otherClaims } from "./hostRecords";
 import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./copies";
@@ -346,8 +346,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
     const facts = await context.pool.get(wanted.host).read(context);
     await releaseOrEraseHost(context, wanted, recorded);
     // The steps of an abandoned recovery must not act on the next cluster of this stack.
-    if (hasRecoveryRecord(facts, context.urn))
-      await accessRecoveryRecord(context, wanted.host, "remove");
+    await removeRecoveryRecordsFrom(context, wanted.host, facts);
   },
 
   async find(context, id) {

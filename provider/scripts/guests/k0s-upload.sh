@@ -67,13 +67,19 @@ send_backup() {
   fi
   open_store "$upload_directory" || return
   identity=$(cluster_identity) || return
+  marks=$(read_vm_marks) || return
   export RESTIC_REPOSITORY="$store.cluster" RESTIC_CACHE_DIR="$upload_directory"
   use_proxy
   ensure_repository || return
   # It removes only the locks of processes that have died.
   timeout 60 restic unlock </dev/null || return
-  timeout "$1" restic backup --quiet --retry-lock=5m --host="$identity" \
+  timeout "$1" restic backup --quiet --retry-lock=5m --host="$identity" ${marks:+"--tag=$marks"} \
     --stdin --stdin-filename="$archive_name"
+}
+
+# Without a state, only these tell a recovery which VMs are abandoned: contract/vmMarks.ts.
+read_vm_marks() {
+  kube get namespace kube-system '--output=jsonpath={.metadata.annotations.pulumi-microvm/vm-marks}'
 }
 
 # Follows the Schedule of the claims. That has no retention if the store is append-only. The

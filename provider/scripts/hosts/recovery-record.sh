@@ -1,6 +1,6 @@
 # needs: lib
-# Reads, writes or removes the record of a recovery that has begun: contract/recovery.ts.
-# p_stack: a digest of the stack's name; p_action: read, write or remove; p_record: one line
+# Reads, writes or removes a record of recoveries: observation/recoveryRecord.ts.
+# p_stack: the end of its file name; p_action: read, write or remove; p_record: one line
 read_parameters
 file=$STATE/recovery.$p_stack
 case $p_action in

@@ -38,10 +38,13 @@ const surveyWith = (host: Partial<SurveyedHost> = {}, placed = "hv1"): SiteSurve
   vms: [{ name: "c1", host: placed, address: "c1" }],
   members: [controller("c1", { host: placed })],
   recorded: RECORDED,
+  judged: [],
+  choices: {},
 });
+const LOST_DISK = { choices: { lostDisk: ["hv1"] } };
 
 test("the only controller was on a forgotten host", () => {
-  expect(findSiteLosses(surveyWith(), [])).toMatchObject({
+  expect(findSiteLosses(surveyWith())).toMatchObject({
     gone: ["hv2"],
     reinstalled: [],
     newVms: [{ name: "c1" }],
@@ -52,19 +55,19 @@ test("the only controller was on a forgotten host", () => {
 
 test("a host without records is lost only as another machine, or if the user says so", () => {
   const empty = surveyWith({ hasRecords: false });
-  expect(() => findSiteLosses(empty, [])).toThrow("was not installed again");
-  expect(findSiteLosses(empty, ["hv1"]).reinstalled).toEqual(["hv1"]);
+  expect(() => findSiteLosses(empty)).toThrow("was not installed again");
+  expect(findSiteLosses({ ...empty, ...LOST_DISK }).reinstalled).toEqual(["hv1"]);
   const other = surveyWith({ hasRecords: false, machineId: "new" });
-  expect(findSiteLosses(other, []).reinstalled).toEqual(["hv1"]);
-  expect(findSiteLosses(surveyWith(), ["hv1"]).reinstalled).toEqual([]);
+  expect(findSiteLosses(other).reinstalled).toEqual(["hv1"]);
+  expect(findSiteLosses({ ...surveyWith(), ...LOST_DISK }).reinstalled).toEqual([]);
 });
 
 test("a VM that another host has is not lost", () => {
-  expect(() => findSiteLosses(surveyWith({ vms: { c1: false } }, "hv2"), [])).toThrow("not lost");
+  expect(() => findSiteLosses(surveyWith({ vms: { c1: false } }, "hv2"))).toThrow("not lost");
 });
 
 test("the copy that a move has left is not taken for the VM", () => {
-  expect(() => findSiteLosses(surveyWith({ outdated: ["c1"] }), [])).toThrow("outdated copy");
+  expect(() => findSiteLosses(surveyWith({ outdated: ["c1"] }))).toThrow("outdated copy");
 });
 
 test("no cluster is replaced beside a VM that the site lacks", () => {

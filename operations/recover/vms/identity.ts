@@ -1,0 +1,159 @@
+/**
+ * Decides whether a VM on a host is the one that the site last had under its name. Pure.
+ *
+ * Each witness says when the site had which VM, and the latest one decides. Example:
+ *
+ *     January   kw1 is made on hv1                  its disks: the site has this kw1
+ *     March     hv1 is lost, and kw1 is made anew   the mark, and the state: it has another one
+ *     June      hv2 is lost, and hv1 is back
+ *
+ * So the kw1 on hv1 is abandoned. A state of February would change nothing, because the mark is
+ * later. Neither would a mark of March count against a kw1 that was made in June.
+ */
+import type { VmMark } from "../../../contract/vmMarks";
+import { findLatestClusterLine, clusterBackupSeconds } from "../../backups/cluster/lines";
+import type { ClusterBackupName } from "../../backups/cluster/lines";
+import type { FoundVm, RecordedVm } from "./survey";
+
+/** The state records a volume a moment after its image was made, by another clock. */
+const SAME_CREATION_SECONDS = 60;
+
+/** Times are seconds since the epoch. */
+export interface VmEvidence {
+  found: readonly FoundVm[];
+  /** VM -> the host on which the site places it. */
+  placed: Readonly<Record<string, string>>;
+  controllers: readonly string[];
+  /** Undefined without a state. */
+  recorded: Readonly<Record<string, RecordedVm>> | undefined;
+  /** Those on the hosts. The backups have further ones. */
+  marks: readonly VmMark[];
+  /** Those of the cluster that could be listed, on the hosts and in the bucket. */
+  backups: readonly ClusterBackupName[];
+  /** The owner's word about the VMs where the site places them. */
+  keep: readonly string[];
+  abandon: readonly string[];
+  now: number;
+}
+
+export type VmWitness = "birth" | "state" | "mark" | "namesake" | "bucket" | "owner";
+
+interface Sighting {
+  witness: VmWitness;
+  at: number;
+  /** Whether the site had this VM then. Undefined: the witness cannot tell. */
+  isThisVm: boolean | undefined;
+}
+
+export interface JudgedVm extends FoundVm {
+  /** `assumed`: nothing speaks for it or against it. `doubtful`: the owner must choose. */
+  verdict: "own" | "assumed" | "doubtful" | "abandoned";
+  witness: VmWitness;
+  /** From when on the site has, or may have, gone on without it. */
+  since: number;
+}
+
+export function judgeFoundVms(evidence: VmEvidence): JudgedVm[] {
+  return evidence.found.map((vm) => {
+    const all = listSightings(vm, evidence).toSorted((a, b) => a.at - b.at);
+    const lastOwn = all.findLastIndex(({ isThisVm }) => isThisVm === true);
+    const later = all.slice(lastOwn + 1);
+    const against = later.findLast(({ isThisVm }) => isThisVm === false);
+    const since = later[0]?.at ?? evidence.now;
+    if (against !== undefined)
+      return { ...vm, verdict: "abandoned", witness: against.witness, since };
+    const witness = all[lastOwn]?.witness ?? "birth";
+    return { ...vm, ...judgeUnopposed(vm, evidence, witness, later.length > 0), since };
+  });
+}
+
+/** `isOpen`: the cluster has begun anew later, and this VM may or may not have taken part. */
+function judgeUnopposed(
+  { name, host, isRunning, isKeptOff }: FoundVm,
+  { recorded }: VmEvidence,
+  witness: VmWitness,
+  isOpen: boolean,
+): Pick<JudgedVm, "verdict" | "witness"> {
+  const isInState = recorded?.[name]?.hosts.includes(host) === true;
+  if (isOpen && !(isInState && isRunning)) return { verdict: "doubtful", witness: "bucket" };
+  if (isInState || witness !== "birth") return { verdict: "own", witness };
+  // `status` tells the owner of a returned host to keep its VMs off in this way.
+  return { verdict: isKeptOff ? "doubtful" : "assumed", witness };
+}
+
+/** Of two at the same time, the one that is listed later counts. */
+function listSightings(vm: FoundVm, evidence: VmEvidence): Sighting[] {
+  const namesakes = evidence.found.filter(({ name, host }) => name === vm.name && host !== vm.host);
+  return [
+    ...listMarks(vm.name, evidence).map(({ at, born }): Sighting => ({
+      witness: "mark",
+      at,
+      isThisVm: born === vm.born,
+    })),
+    { witness: "birth", at: vm.born, isThisVm: true },
+    ...namesakes.map(({ born }): Sighting => ({ witness: "namesake", at: born, isThisVm: false })),
+    ...askState(vm, evidence),
+    ...askBucket(vm, evidence),
+    ...askOwner(vm, evidence),
+  ];
+}
+
+export const listKnownMarks = ({
+  marks,
+  backups,
+}: Pick<VmEvidence, "marks" | "backups">): VmMark[] => [
+  ...marks,
+  ...backups.flatMap((one) => one.marks ?? []),
+];
+
+const listMarks = (name: string, evidence: VmEvidence): VmMark[] =>
+  listKnownMarks(evidence).filter(({ vm }) => vm === name);
+
+function askState({ name, host, born }: FoundVm, { recorded }: VmEvidence): Sighting[] {
+  const vm = recorded?.[name];
+  if (vm === undefined) return [];
+  // The disk of a dead host can be in another machine now.
+  const isThisVm = vm.hosts.includes(host) || Math.abs(vm.since - born) <= SAME_CREATION_SECONDS;
+  return [{ witness: "state", at: vm.since, isThisVm }];
+}
+
+function askOwner({ name, host }: FoundVm, evidence: VmEvidence): Sighting[] {
+  const { keep, abandon, placed, now } = evidence;
+  const isPlacedHere = placed[name] === host;
+  // The owner's word also holds against a clock that was ahead.
+  if (keep.includes(name)) return [{ witness: "owner", at: Infinity, isThisVm: isPlacedHere }];
+  if (!abandon.includes(name) || !isPlacedHere) return [];
+  return [now, Infinity].map((at) => ({ witness: "owner", at, isThisVm: false }));
+}
+
+/**
+ * Earlier releases have left no marks, but the bucket shows when the cluster has last begun anew.
+ * Each controller of the site takes part in that. If one has not, its host was given up.
+ */
+function askBucket(vm: FoundVm, evidence: VmEvidence): Sighting[] {
+  const { found, controllers, backups } = evidence;
+  const line = findLatestClusterLine(backups);
+  if (line === undefined) return [];
+  const inBucket = (name: string): string | undefined =>
+    backups.find((one) => one.name === name && one.identity !== undefined)?.identity;
+  const onHosts = backups.filter(({ host }) => host !== undefined);
+  const hasRunApart = onHosts.some(
+    ({ name, host }) =>
+      host === vm.host &&
+      clusterBackupSeconds(name) > line.since &&
+      (inBucket(name) ?? line.identity) !== line.identity,
+  );
+  const older = found.filter(
+    ({ name, host, born }) => host === vm.host && controllers.includes(name) && born < line.since,
+  );
+  // Marks name each VM that was replaced, so no guess is needed.
+  const unmarked = older.filter(
+    ({ name, born }) => !listMarks(name, evidence).some(({ at }) => at > born),
+  );
+  if (unmarked.length === 0) return [];
+  if (hasRunApart || unmarked.some(({ lastWrite }) => lastWrite < line.since)) {
+    return [{ witness: "bucket", at: line.since, isThisVm: false }];
+  }
+  const hasSurvived = onHosts.some(({ name }) => inBucket(name) === line.identity);
+  return hasSurvived ? [] : [{ witness: "bucket", at: line.since, isThisVm: undefined }];
+}
