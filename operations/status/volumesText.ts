@@ -1,5 +1,6 @@
 /** The volumes of claims in a status and a preview. Pure. */
 import { ownCommand } from "../../contract/commands";
+import { DOCS } from "../../contract/manual";
 import { plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, RetentionStatus } from "../stack/releasedVolumes";
 
@@ -44,12 +45,16 @@ export function pvRetentionText({ released, uncovered, unbound }: RetentionStatu
   return lines.join("\n");
 }
 
-/** Released volumes that cannot be reattached. Their names are those of their directories. */
+/**
+ * Released volumes that cannot be reattached. A restored cluster knows only the volumes of its
+ * backup, so these need not be the ones that were in use when their host was lost.
+ */
 export function lostVolumesText(lost: readonly ReleasedVolume[]): string {
   if (lost.length === 0) return "";
   return [
-    "Former volumes that no worker has. A lost host or a retained image may still have them:",
+    "Former volumes that no worker has. Their PVCs may have had newer volumes:",
     ...lost.map(({ name, claim }) => `  ${name}  ${claim}`),
+    `Only the old disk shows which has the last writes: ${DOCS}/returned-host.md#get-the-files`,
     `Remove one from this list: ${ownCommand("purge VOLUME")}`,
   ].join("\n");
 }

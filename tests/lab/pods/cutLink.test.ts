@@ -3,7 +3,7 @@
  * store. Then the new host is lost too. The tests build on each other.
  */
 import { readFileSync, readdirSync, rmSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { HOSTS } from "../../../lab/machines/network";
 import { sshCommand, sshTarget } from "../../../lab/machines/ssh";
 import { run } from "../../../support/command";
@@ -130,9 +130,11 @@ soakDescribe("a cut link", () => {
   });
 
   test("the last writes come out of the old host while its VMs stay off", async () => {
-    const files = await rescueFiles("hv2", "kw2", oldVolume);
+    const shop = { pod: "shop/shop", file: "shop.db" };
+    const { volume, files, target } = await rescueFiles({ host: "hv2", vm: "kw2" }, shop);
+    expect(volume).toBe(oldVolume);
     expect(readdirSync(join(files, "files"))).toEqual(["apples", "unsaved"]);
-    rmSync(dirname(files), { recursive: true });
+    rmSync(target, { recursive: true });
   });
 
   test("the new host is lost: each row that the real line had backed up returns", async () => {
