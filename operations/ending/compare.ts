@@ -89,7 +89,7 @@ export function compareClaims(
   return [...before.claims].flatMap(([claim, volume]) => {
     const now = after.claims.get(claim);
     const isFormer = ({ name, uid }: VolumeIdentity): boolean =>
-      name === volume.name && uid === (volume.uid ?? uid);
+      name === volume.name && uid === volume.uid;
     if (now !== undefined && isFormer(now)) return [];
     if (isClaimChangePlanned?.(claim, now ? "replaced" : "deleted") === true) return [];
     const lack = now ? "has another volume than before" : "has no volume any more";

@@ -24,8 +24,7 @@ const BARE_POD = /^Pod /;
 
 export interface VolumeIdentity {
   name: string;
-  /** Absent if only the name is known. */
-  uid?: string;
+  uid: string;
 }
 
 export interface ClusterSnapshot {

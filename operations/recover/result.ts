@@ -14,7 +14,7 @@ export function describeRecoveryEnding(
 ): Ending {
   const staying = facts.volumes
     .filter(({ claim }) => claims.some((one) => one.claim === claim && one.action === "keep"))
-    .map(({ claim, name: volume }) => [claim, { name: volume }] as const);
+    .map(({ claim, name: volume, uid }) => [claim, { name: volume, uid }] as const);
   const isReplaced = losses.isClusterLost || record?.isClusterReplaced === true;
   const isNew = losses.isClusterLost && backup === undefined;
   return {

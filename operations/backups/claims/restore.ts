@@ -12,7 +12,6 @@
  * restore. Nothing that the tree states changes, so Flux has nothing to undo.
  */
 import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
-import { sha256 } from "../../../base/hash";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { K8UP_BACKUP } from "../../../clients/k8up/objects";
 import { ApiFailure } from "../../../clients/kube/failure";
@@ -39,6 +38,7 @@ import { ownCommand } from "../../../contract/commands";
 import { setRetainPolicy } from "../../../clients/kube/retain";
 import { reattachVolume } from "../volumes/reattach";
 import type { PodUsingPvc, ReattachResult } from "../volumes/reattach";
+import { interimName } from "./interim";
 import { findAppOfClaim, placeRestoringPod } from "./placement";
 import { markClaimAccepted } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
@@ -102,13 +102,6 @@ const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
     "Its new volume is ready. Repeat the command for both, or take only this one:\n    " +
       ownCommand(`claims restore ${pvcTitle(claim)}`),
   );
-
-const interimName = ({ namespace, name }: PvcName): PvcName => ({
-  namespace,
-  name: `restore-${sha256(name).slice(0, 10)}`,
-});
-
-export const isInterimClaim = ({ name }: PvcName): boolean => /^restore-[\da-f]{10}$/.test(name);
 
 /** Steps 1 and 2. Returns the name of the volume. */
 async function fillVolume(

@@ -13,11 +13,13 @@ import {
 import type { Context } from "../../../provider/lifecycle/resource";
 import { openWorkerDisks } from "../../../observation/workerDisks";
 import { isVolumeDataGone } from "../../../observation/apps";
-import { isInterimClaim } from "../../backups/claims/restore";
+import { selectInterimVolumes } from "../../backups/claims/interim";
 import { isVolumeReattaching } from "../../stack/releasedVolumes";
 
 export interface SurveyedVolume {
   name: string;
+  /** A static volume can be made again under its name, but not with this. */
+  uid: string;
   /** NAMESPACE/NAME. */
   claim: string;
   /** `gone`: its own node does not have it. */
@@ -56,9 +58,9 @@ export async function surveyVolumes(
     context,
     lost.hasApi ? (await cluster.observe(context)).nodes : new Map(),
   );
-  const bound = volumes.filter(
-    ({ spec, status }) => status.phase === "Bound" && !isInterimClaim(spec.claimRef),
-  );
+  const objects = lost.hasApi ? cluster.objects(context) : undefined;
+  const interim = await selectInterimVolumes(volumes, objects);
+  const bound = volumes.filter((one) => one.status.phase === "Bound" && !interim.includes(one));
   const seen = await observeLocalData(bound, disks);
   const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
   const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");
@@ -82,6 +84,7 @@ export async function surveyVolumes(
     const node = localVolumeNode(volume, disks.nodes);
     surveyed.push({
       name: metadata.name,
+      uid: metadata.uid,
       node,
       since: volumeChosenAt(volume),
       isChosen: CLAIM_DATA_SINCE in metadata.annotations,

@@ -1,0 +1,47 @@
+/** Which volumes a recovery looks after. */
+import { listPersistentVolumes } from "../../../../clients/kube/volumes";
+import { openWorkerDisks } from "../../../../observation/workerDisks";
+import { interimName } from "../../../../operations/backups/claims/interim";
+import { surveyVolumes } from "../../../../operations/recover/cluster/volumes";
+import { VOLUMES, clusterWith, volume } from "../../clients/apps/objects";
+
+jest.mock("../../../../observation/workerDisks");
+
+const INTERIM = interimName({ namespace: "shop", name: "data" }).name;
+const MARK = { "pulumi-microvm/restoring": "shop/data" };
+
+/** `annotations`: of each PVC. Undefined: no API answers, and the volumes are a backup's. */
+async function survey(volumes: { spec: object }[], annotations?: object) {
+  const { api, objects } = clusterWith({ [VOLUMES]: volumes });
+  for (const name of [INTERIM, "restore-1798980000"]) {
+    const claim = { metadata: { namespace: "shop", name, annotations }, spec: {} };
+    api.set(`/api/v1/namespaces/shop/persistentvolumeclaims/${name}`, claim);
+  }
+  const nodes = new Map();
+  jest.mocked(openWorkerDisks).mockReturnValue({ nodes, members: {} });
+  const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes }) };
+  const context = { pool: { cluster: () => cluster, names: () => [] } };
+  const lost = { vms: [], isCephLost: false, hasApi: annotations !== undefined };
+  return surveyVolumes(context, await listPersistentVolumes(objects), lost);
+}
+
+test("a volume has its UID", async () => {
+  const data = { ...volume("data", {}), metadata: { name: "nas", uid: "first" } };
+  expect(await survey([data])).toMatchObject([{ name: "nas", uid: "first" }]);
+});
+
+test.each([{}, undefined])(
+  "a user's PVC that looks like an interim one counts: %j",
+  async (has) => {
+    const found = await survey([volume("restore-1798980000", {})], has);
+    expect(found).toMatchObject([{ claim: "shop/restore-1798980000" }]);
+  },
+);
+
+test("an interim PVC is known by its mark, by that of its volume, or by its PVC", async () => {
+  const interim = volume(INTERIM, {});
+  const filled = { ...interim, metadata: { name: "pvc-new", annotations: MARK } };
+  expect(await survey([interim], MARK)).toEqual([]);
+  expect(await survey([filled])).toEqual([]);
+  expect(await survey([interim, volume("data", {})])).toMatchObject([{ claim: "shop/data" }]);
+});
