@@ -122,9 +122,6 @@ export const K0S_DATA_DIRECTORY = "/var/lib/k0s";
  */
 export const OWN_FIELD_MANAGER = "pulumi-microvm";
 
-/** The PVC that has the repositories of Gitea, unless its values name another. */
-export const GITEA_CLAIM = "gitea-shared-storage";
-
 export const PULUMI_PACKAGE_NAME = "microvm";
 
 /** The cluster's own services. A plan omits them, so that a short list has the user's apps. */

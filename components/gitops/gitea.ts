@@ -2,6 +2,7 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `Seed` replaces it, and `GitSeed` pushes again.
  */
+import { GITEA_SERVER } from "../../contract/giteaClaim";
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
@@ -56,7 +57,7 @@ export class Gitea extends pulumi.ComponentResource {
       { parent: this, dependsOn: [space.applied] },
     );
     const server = new AddOnComponent(
-      "GiteaServer",
+      GITEA_SERVER,
       {
         cluster,
         seed,

@@ -5,9 +5,11 @@ import type { ObjectApi } from "../../clients/kube/objectClient";
 import { listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
-import { GITEA_CLAIM } from "../../contract/names";
 import { shortList } from "../../contract/plural";
 import { withStackCluster } from "../stack/cluster";
+import { giteaClaimInSite, giteaClaimInState } from "../stack/giteaClaim";
+import { tryLoadSiteModel } from "../stack/site";
+import type { StackState } from "../stack/state";
 import { EXIT, messageWithRemedy } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { wasInterrupted } from "../terminal/interrupt";
@@ -23,8 +25,8 @@ export interface BackupParts {
 
 /** Exits with 5 if a claim is left out, because its namespace has no schedule. */
 export async function backupAllCommand(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
-  const { hasSchedules, leftOut } = await withStackCluster(terminal, flags, ({ context }) =>
-    readCoverage(context.pool.cluster().objects(context)),
+  const { hasSchedules, leftOut } = await withStackCluster(terminal, flags, ({ context, state }) =>
+    readCoverage(context.pool.cluster().objects(context), findGiteaClaim(state, flags)),
   );
   const code = await backUpEverything(terminal, flags, { cluster: true, claims: hasSchedules });
   if (leftOut.length === 0) return code;
@@ -36,12 +38,19 @@ export async function backupAllCommand(terminal: Terminal, flags: StackFlags): P
   return code === EXIT.done ? EXIT.findings : code;
 }
 
+/** With an empty state, the cluster is that of the site file. */
+function findGiteaClaim(state: StackState, flags: StackFlags): string | undefined {
+  if (state.resources.length > 0) return giteaClaimInState(state);
+  const site = tryLoadSiteModel(flags);
+  return site && giteaClaimInSite(site);
+}
+
 interface Coverage {
   hasSchedules: boolean;
   leftOut: PvcName[];
 }
 
-async function readCoverage(objects: ObjectApi): Promise<Coverage> {
+async function readCoverage(objects: ObjectApi, giteaClaim: string | undefined): Promise<Coverage> {
   const [schedules, claims] = await Promise.all([
     listBackupSchedules(objects),
     listVolumeClaims(objects),
@@ -50,8 +59,7 @@ async function readCoverage(objects: ObjectApi): Promise<Coverage> {
   const leftOut = claims
     .filter((claim) => !needsNoBackup(claim))
     .map(({ metadata }) => metadata)
-    // `up` fills the claim of Gitea.
-    .filter(({ namespace, name }) => !covered.has(namespace) && name !== GITEA_CLAIM);
+    .filter((name) => !covered.has(name.namespace) && pvcTitle(name) !== giteaClaim);
   return { hasSchedules: covered.size > 0, leftOut };
 }
 

@@ -3,7 +3,7 @@ import { z } from "zod";
 import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { GITEA_CLAIM } from "../../contract/names";
+import { giteaClaimOfSeed } from "../../contract/giteaClaim";
 import type { PlannedEffects } from "../ending/compare";
 import type { PreviewModel, ResourceChange } from "../plan/model";
 import { machinesWithEffect } from "../plan/report/overview";
@@ -26,7 +26,10 @@ export function listPlannedEffects({
     changed: changed.length === 0 ? undefined : changed,
     mayRemoveApps: model.flux !== undefined || model.changes.some(changesObjects),
     downWithNode: takesNodeAway ? (model.stoppedApps ?? []).map(({ name }) => name) : undefined,
-    isClaimChangePlanned: (claim) => namesClaim(model, claim) || removesOwnerOfClaim(events, claim),
+    isClaimChangePlanned: (claim) =>
+      namesClaim(model, claim) ||
+      mayRenewGiteaClaim(events, claim) ||
+      removesOwnerOfClaim(events, claim),
   };
 }
 
@@ -34,17 +37,24 @@ const changesObjects = (change: ResourceChange): boolean =>
   parseUrn(change.urn).type.startsWith("kubernetes:") ||
   isResource(change, "Seed", "GitSeed", "FluxHandOver", "K0sCluster");
 
-function namesClaim({ flux, changes, claimLosses = [] }: PreviewModel, claim: string): boolean {
+function namesClaim({ flux, claimLosses = [] }: PreviewModel, claim: string): boolean {
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");
   const ofFlux = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions];
   return (
     ofFlux.some(({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`)) ||
-    claimLosses.some(({ name }) => matchesMaskedText(name, claim)) ||
-    (claim.endsWith(`/${GITEA_CLAIM}`) && changes.some((one) => isResource(one, "Seed")))
+    claimLosses.some(({ name }) => matchesMaskedText(name, claim))
   );
 }
+
+/** A change of Gitea's seed gives it a new volume, if its own is lost or on another node. */
+const mayRenewGiteaClaim = (events: string, claim: string): boolean =>
+  listPlannedSteps(events).some(
+    (step) =>
+      !["same", "refresh"].includes(step.op) &&
+      giteaClaimOfSeed(step.urn, (step.old ?? step.new)?.inputs) === claim,
+  );
 
 function matchesMaskedText(masked: string, text: string): boolean {
   const [start = "", ...rest] = masked.split(MASKED_SECRET);

@@ -10,6 +10,7 @@ import { findStrayDirectories } from "../../observation/directories";
 import type { DiskSearch } from "../../observation/directories";
 import type { RestoreLosses } from "../backups/claims/restic";
 import { withClaimWork } from "../backups/claims/work";
+import { findGiteaDirectory } from "../stack/giteaClaim";
 import { withSiteHosts } from "../stack/siteHosts";
 import { asFault, asWarning } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
@@ -113,12 +114,9 @@ function judgeDisks(
   { directories, unread }: DiskSearch,
   { model, plan }: Recovery,
 ): StackFinding[] {
-  const gitea = model.gitOps?.seeds.find(({ name }) => name === "gitea");
-  const ofGitea = plan.facts.directories.filter(({ pod }) =>
-    pod?.startsWith(`${gitea?.releases[0]?.namespace ?? ""}/`),
-  );
+  const ofGitea = findGiteaDirectory(model, plan.facts.directories);
   const strays = directories.filter(
-    ({ volume, isEmpty }) => !isEmpty && !ofGitea.some((one) => one.volume === volume),
+    ({ volume, isEmpty }) => !isEmpty && volume !== ofGitea?.volume,
   );
   const [what, ...more] = describeStrayDirectories(strays).map((line) => line.trim());
   return [

@@ -1,8 +1,7 @@
 /** Observes a site and its backups, and lets the planners decide. Changes nothing. */
-import { listPersistentVolumes } from "../../clients/kube/volumes";
+import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
-import { GITEA_CLAIM } from "../../contract/names";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { Context } from "../../provider/lifecycle/resource";
 import { readRecoveryRecord } from "../../observation/recoveryRecord";
@@ -13,6 +12,7 @@ import {
   openNewestClusterBackup,
 } from "../backups/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
+import { giteaClaimInSite } from "../stack/giteaClaim";
 import { evaluateFlake } from "../stack/site";
 import type { SiteAccess } from "../stack/siteHosts";
 import type { StackState } from "../stack/state";
@@ -203,8 +203,8 @@ async function surveyAppVolumes(
   volumes: readonly PersistentVolume[],
 ): Promise<SurveyedVolume[]> {
   const vms = vmsWithoutDisks(survey, losses);
-  const hasGitea = model.gitOps?.seeds.some(({ name }) => name === "gitea") === true;
-  const ofApps = volumes.filter(({ spec }) => !hasGitea || spec.claimRef.name !== GITEA_CLAIM);
+  const giteaClaim = giteaClaimInSite(model);
+  const ofApps = volumes.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaClaim);
   const hasApi = survey.members.some(({ answers }) => answers);
   return surveyVolumes(context, ofApps, { vms, hasApi, isCephLost: hasLostCeph(model, vms) });
 }

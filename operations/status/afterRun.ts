@@ -5,6 +5,7 @@ import { takeDataSurvey } from "../../observation/data";
 import type { DataSurvey } from "../../observation/data";
 import { ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
+import { giteaClaimInState } from "../stack/giteaClaim";
 import type { StackHosts } from "../stack/stackHosts";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
@@ -52,6 +53,7 @@ export function tabulateRun(
     isInRecovery: surveys.some((one) => one.isInRecovery),
     reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
     gaps: surveys.flatMap(({ gaps = [] }) => gaps),
+    giteaClaim: state && giteaClaimInState(state),
     backupDuty: state && readClusterBackupDuty(state, flags),
   };
 }

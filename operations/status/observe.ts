@@ -6,6 +6,7 @@ import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../observation/data";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
+import { giteaClaimInState } from "../stack/giteaClaim";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
 import { assessHostLosses, withObservedBackups } from "../stack/hostLoss/losses";
 import { tryLoadSiteModel } from "../stack/site";
@@ -66,6 +67,7 @@ async function readStack(
     fluxRevisions,
     volumes,
     apps,
+    giteaClaim: giteaClaimInState(state),
     clusterBackups,
     backupDuty: readClusterBackupDuty(state, flags),
   };

@@ -172,3 +172,16 @@ test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
   };
   expect(Object.entries(ofStatus).flatMap(([kind, is]) => (is ? kind : []))).toEqual(kinds);
 });
+
+test.each([
+  ["git/gitea-shared-storage", "git/gitea-shared-storage", []],
+  ["git/repos", "git/repos", []],
+  ["code/gitea-shared-storage", "git/gitea-shared-storage", ["unscheduled"]],
+  ["gitea/gitea-shared-storage", undefined, ["unscheduled"]],
+])("%s without a schedule, if our Gitea has %s", (title, giteaClaim, kinds) => {
+  const [namespace, name] = title.split("/");
+  const metadata = { namespace, name, creationTimestamp: ago(1000) };
+  const items = [{ kind: "PersistentVolumeClaim", metadata, spec: { volumeName: "pvc-now" } }];
+  const settings = { data: { claimHours: "30", namespaces: "[]", giteaClaim } };
+  expect(judge('judge_claims <<<"$*"', settings, { items }, [])).toEqual(kinds);
+});

@@ -61,6 +61,8 @@ export interface BackupFilesRequest {
   /** Undefined: the tree has it already. */
   store: BackupStore | undefined;
   namespaces: readonly string[];
+  /** NAMESPACE/NAME of the PVC of the site's own Gitea, which needs no backup. */
+  giteaClaim: string | undefined;
   env: NodeJS.ProcessEnv;
   /** The new text of the file with the URL, if that changes. */
   ping: string | undefined;
@@ -103,7 +105,7 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Plan
     ...new Set([...listedNamespaces(readIfExists(paths.list) ?? ""), ...request.namespaces]),
   ];
   update(paths.operatorObjects, generateOperatorObjects(namespaces));
-  const check = generateCheckObjects(renewed, namespaces);
+  const check = generateCheckObjects(renewed, namespaces, request.giteaClaim);
   if (check !== undefined) update(paths.checkObjects, check);
   if (check !== undefined && request.ping !== undefined) files.set(paths.ping, request.ping);
   for (const file of [paths.operator, paths.upkeep, ...(check ? [paths.check] : [])]) {

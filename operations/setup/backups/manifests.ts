@@ -91,6 +91,7 @@ export const generateNamespaceObjects = (): string =>
 export function generateCheckObjects(
   scheduleText: string,
   namespaces: readonly string[],
+  giteaClaim?: string,
 ): string | undefined {
   const [schedule] = parseAllDocuments(scheduleText)
     .filter((one) => one.get("kind") === "Schedule")
@@ -112,6 +113,7 @@ export function generateCheckObjects(
       stoppedMembers: `/\${${STOPPED_MEMBERS_SETTING}:=_}/`,
       claimHours: String(Math.ceil((longestBackupAgeMs(schedule.when, SAMPLE_DAY) ?? 0) / HOUR_MS)),
       namespaces: JSON.stringify(namespaces),
+      ...(giteaClaim !== undefined && { giteaClaim }),
     },
   });
   const script = configMap(

@@ -17,6 +17,7 @@ import type { SiteModel } from "../../../site/model";
 import { claimBackupPath } from "../../../site/stack";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
+import { giteaClaimInSite } from "../../stack/giteaClaim";
 import { readSiteModel, siteFile } from "../../stack/site";
 import { readTreeOffline } from "../../stack/tree";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
@@ -86,7 +87,8 @@ export async function addBackupsToTree(
 
   const root = read.root ?? {};
   const ping = url && !hasCopies ? await renewPingSecret(flags, tree, ofStack, url) : undefined;
-  const request = { tree, root, store, namespaces, env: process.env, ping };
+  const giteaClaim = giteaClaimInSite(site);
+  const request = { tree, root, store, namespaces, giteaClaim, env: process.env, ping };
   const { files, credentials } = await planBackupFiles(request);
   await refuseUncommittedEdits(tree, files);
   const repository = store && repositoryInStore(store, ofStack);

@@ -3,14 +3,12 @@ import { knownRows, knownValue } from "../../../base/reading";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { ownCommand } from "../../../contract/commands";
-import { GITEA_CLAIM } from "../../../contract/names";
 import { list, plural, shortList } from "../../../contract/plural";
 import {
   claimRowNames,
   claimRowNamespace,
   claimsSubcommand,
   hasBackupSchedule,
-  isRefilledByUp,
   joinClaimRows,
   mayHaveUnseenBackups,
 } from "./claimRows";
@@ -35,7 +33,7 @@ export function findClaimDataFaults(stack: ObservedStack, now: number): StackFin
   );
   return [
     ...rows.flatMap(judgeCutOffData),
-    ...judgeGoneData(rows, mayHaveUnseenBackups(apps)),
+    ...judgeGoneData(rows, mayHaveUnseenBackups(apps), stack.giteaClaim),
     ...judgeReplacedVolumes(replaced, now),
     ...restoring.map((claim) => {
       const repeat = `Unless it still runs, repeat it:\n${claimsSubcommand("restore", [claim])}`;
@@ -85,7 +83,11 @@ function listUnreadPlaces({ loss, unread = [] }: ClaimRow): string[] {
 }
 
 /** `isPartial`: a read has failed, so any claim may have backups. */
-function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFinding[] {
+function judgeGoneData(
+  rows: readonly ClaimRow[],
+  isPartial: boolean,
+  giteaClaim: string | undefined,
+): StackFinding[] {
   const gone = rows.filter(({ data }) => data === "gone");
   if (gone.length === 0) return [];
   const verdict = gone.every(isSeenToBeGone) ? "gone" : "out of reach";
@@ -98,12 +100,13 @@ function judgeGoneData(rows: readonly ClaimRow[], isPartial: boolean): StackFind
     what.push(`Until you restore or delete that, K8up cannot back up ${listNames(blocked)}.`);
   }
 
-  const ofApps = gone.filter((row) => !isRefilledByUp(row));
+  // With a schedule, the user wants more of Gitea back than `up` pushes.
+  const ofApps = gone.filter(({ claim, state }) => claim !== giteaClaim || state !== "unscheduled");
   // The repository can have backups that the cluster does not list.
   const saved = ofApps.filter((row) => isPartial || hasBackupSchedule(row) || row.newest);
   const unsaved = ofApps.filter((row) => !saved.includes(row));
   const remedy = [...new Set(ofApps.flatMap(listUnreadPlaces))];
-  if (gone.some(({ claim }) => claim.endsWith(`/${GITEA_CLAIM}`))) {
+  if (gone.some(({ claim }) => claim === giteaClaim)) {
     remedy.push("To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:");
     remedy.push(ownCommand("up"));
   }

@@ -3,7 +3,6 @@ import { knownRows, knownValue } from "../../../base/reading";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import type { ClaimBackup } from "../../../clients/k8up/health";
 import { ownCommand } from "../../../contract/commands";
-import { GITEA_CLAIM } from "../../../contract/names";
 import type { AppsStatus } from "../../../observation/apps";
 
 export type ClaimRow = Partial<ClaimStatus> & ClaimBackup & { claim: string };
@@ -37,10 +36,6 @@ export function hasDailyCheck({ dailyCheck }: AppsStatus): boolean {
 /** Whether a read has failed that could have shown a backup. */
 export const mayHaveUnseenBackups = ({ backups, gaps }: AppsStatus): boolean =>
   !backups.isRead || gaps.length > 0;
-
-/** Gitea's claim needs no backup: `up` pushes the repository again. */
-export const isRefilledByUp = ({ claim, state }: ClaimRow): boolean =>
-  claim.endsWith(`/${GITEA_CLAIM}`) && state === "unscheduled";
 
 /** A new cluster lists no backups, so it cannot tell a new claim from a lost one. */
 export const mayAwaitRestore = (row: ClaimRow): boolean =>

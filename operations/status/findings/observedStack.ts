@@ -63,6 +63,8 @@ export interface ObservedStack {
   backupDuty?: ClusterBackupDuty | undefined;
   /** Workloads that are not ready, and the data and the backups of claims. */
   apps?: AppsStatus | undefined;
+  /** NAMESPACE/NAME of the PVC of our own Gitea, which `up` fills again. */
+  giteaClaim?: string | undefined;
   /** Released volumes, and claims that are not covered yet. */
   volumes?: Reading<RetentionStatus | undefined> | undefined;
   /** Failures that belong to none of the other fields. */

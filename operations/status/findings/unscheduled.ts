@@ -2,7 +2,7 @@
 import { knownRows, knownValue } from "../../../base/reading";
 import { ownCommand } from "../../../contract/commands";
 import { plural, shortList } from "../../../contract/plural";
-import { hasDailyCheck, isRefilledByUp } from "./claimRows";
+import { hasDailyCheck } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -19,7 +19,7 @@ export function findUnscheduledClaims(stack: ObservedStack, now: number): StackF
     ...knownRows(apps.claims).filter(({ data }) => data === "gone"),
   ].map(({ claim }) => claim);
   const claims = knownRows(apps.unscheduled).filter(
-    (claim) => !inOtherFindings.includes(claim) && !isRefilledByUp({ claim, state: "unscheduled" }),
+    (claim) => !inOtherFindings.includes(claim) && claim !== stack.giteaClaim,
   );
   if (claims.length === 0) return [];
   const names = shortList(MAX_FINDING_NAMES, claims);

@@ -9,14 +9,13 @@ import type { HelmState } from "../../../clients/helm/release";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
-import { GITEA_CLAIM } from "../../../contract/names";
+import { giteaClaimName } from "../../../contract/giteaClaim";
 import type { Context } from "../../lifecycle/resource";
 import { openWorkerDisks } from "../../../observation/workerDisks";
 
 const SELECTED_NODE = "volume.kubernetes.io/selected-node";
 
 const pinned = z.object({ nodeSelector: z.object({ "kubernetes.io/hostname": z.string() }) });
-const namedClaim = z.object({ persistence: z.object({ claimName: z.string() }) });
 const namedVolume = z.object({ spec: z.object({ volumeName: z.string().min(1) }) });
 
 export const nodePinnedInValues = (values: unknown): string | undefined =>
@@ -42,7 +41,7 @@ export async function findGiteaVolumeFault(
   node: string,
 ): Promise<GiteaVolumeFault | undefined> {
   const { namespace, values, manifest } = release;
-  const name = namedClaim.safeParse(values).data?.persistence.claimName ?? GITEA_CLAIM;
+  const name = giteaClaimName(values);
   const manifests = await parseManifests(manifest, namespace);
   const stated = manifests.find((one) => isVolumeClaim(one) && one.name === name);
   if (stated === undefined || namedVolume.safeParse(stated.content).success) return undefined;

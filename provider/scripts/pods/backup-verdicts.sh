@@ -82,9 +82,9 @@ CLAIM_FAULTS='
     | {kind: "skipped", cause: "K8up cannot parse its annotation k8up.io/backup: \(tojson)"};
   def without_volume:
     select(.all != []) | {kind: "unbound", cause: "it has backups, but no volume"};
-  # A Schedule of the user can have another store. The claim of Gitea is filled by up.
+  # A Schedule of the user can have another store. The claim of our own Gitea is filled by up.
   def outside_our_schedules:
-    select((.has_schedule | not) and .name != "gitea-shared-storage" and .is_due)
+    select(((.has_schedule or .is_of_gitea) | not) and .is_due)
     | {kind: "unscheduled", cause: "its namespace has no schedule"};
   def without_fresh_backup($hours):
     (.own | map(select(.time | is_future | not))) as $past
@@ -124,8 +124,8 @@ judge_claims() {
     | ( [.metadata, $schedules[$namespace], $settings.metadata | .creationTimestamp // empty]
         | map(fromdate) | max ) as $expected_since
     | history($receipts["\($namespace)/\($name)"] // [])
-    | . + { $name,
-            annotation: $annotations["k8up.io/backup"],
+    | . + { annotation: $annotations["k8up.io/backup"],
+            is_of_gitea: ("\($namespace)/\($name)" == $settings.data.giteaClaim),
             is_ours: ($namespace | IN($our_namespaces[])),
             has_schedule: ($schedules[$namespace] != null),
             is_due: ($expected_since | is_older($hours)) }

@@ -162,7 +162,13 @@ export function testDailyCheck() {
     await shop.sh(`head -c 100000 /dev/urandom >${await shop.addClaim("data")}/photo`);
     await shop.addClaim("cache", {}, { metadata: { annotations: { "k8up.io/backup": "false" } } });
     await backups.apply(
-      (generateCheckObjects(NEW_SCHEDULE.replace("keepLast: 30", "keepLast: 8"), [shop.name]) ?? "")
+      (
+        generateCheckObjects(
+          NEW_SCHEDULE.replace("keepLast: 30", "keepLast: 8"),
+          [shop.name],
+          "unlisted/gitea-shared-storage",
+        ) ?? ""
+      )
         .replaceAll("${CLAIM_BACKUP_PATH}", shop.name)
         .replace("${CLUSTER_BACKUP_SCHEDULE:=daily}", "daily")
         .replace("https://s3.example.org", `http://127.0.0.1:${backups.storePort}`),

@@ -34,7 +34,7 @@ async function statusWith(lists: Lists, depth: AppsDepth, nodes: Record<string, 
   const { signal } = new AbortController();
   const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
   // The survey reaches `up` as JSON.
-  const status = statusOf({ apps: JSON.parse(JSON.stringify(apps)) });
+  const status = statusOf({ apps: JSON.parse(JSON.stringify(apps)), giteaClaim: "git/repos" });
   const found = status.findings
     .filter(({ severity }) => severity !== "note")
     .map(({ severity, object }) => `${severity} ${object}`);
@@ -132,7 +132,12 @@ describe.each<AppsDepth>(["all", "claims", "suspects"])("at the depth %s", (dept
       { ...STORE, ...CHECK, [CLAIMS]: [claim({ annotations: { "k8up.io/backup": "false" } })] },
       [],
     ],
-    ["of Gitea", { ...OTHER, [CLAIMS]: [claim({ name: "gitea-shared-storage" })] }, []],
+    ["of our Gitea", { ...OTHER, [CLAIMS]: [claim({ namespace: "git", name: "repos" })] }, []],
+    [
+      "of the user's Gitea",
+      { ...OTHER, [CLAIMS]: [claim({ name: "gitea-shared-storage" })] },
+      ["fault backups of shop/gitea-shared-storage"],
+    ],
     ["that has no volume yet", { ...OTHER, [CLAIMS]: [claim({}, "")] }, []],
     ["that is deleted", { ...OTHER, [CLAIMS]: [claim(NOW)] }, ["fault PVC shop/data"]],
   ])("a PVC without a schedule, %s", async (_, lists, expected) => {

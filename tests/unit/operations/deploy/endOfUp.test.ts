@@ -61,6 +61,19 @@ describe("the effects of a plan", () => {
     expect(effectsOf(model).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
   });
 
+  test.each([
+    ["update", "GiteaServer", "git/gitea-shared-storage", true],
+    ["update", "GiteaServer", "code/gitea-shared-storage", false],
+    ["same", "GiteaServer", "git/gitea-shared-storage", false],
+    ["update", "Cilium", "git/gitea-shared-storage", false],
+  ])("%s of the seed of %s may replace the volume of %s: %s", (op, parent, claim, expected) => {
+    const urn = `urn:pulumi:prod::site::pulumi-microvm:components:${parent}$microvm:index:Seed::a`;
+    const old = { urn, inputs: { namespace: "git", values: "{}" } };
+    const event = { resourcePreEvent: { metadata: { op, urn, old } } };
+    const { isClaimChangePlanned } = effectsOf({ changes: [{ op, urn }] }, event);
+    expect(isClaimChangePlanned?.(claim, "replaced")).toBe(expected);
+  });
+
   const named = (name: string) => ({ metadata: { name, namespace: "shop" } });
   test.each([
     ["delete", "microvm:index:Seed", { namespace: "shop" }, true],

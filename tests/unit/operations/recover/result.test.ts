@@ -22,7 +22,7 @@ async function recover(
   { action = "keep", stated = ["shop/data"], unread = new Array<object>() },
   change: (site: Site) => void = () => undefined,
 ) {
-  const volumes = [{ claim: "shop/data", name: "pvc-1" }];
+  const volumes = [{ claim: "shop/data", name: "pvc-1", uid: "pvc-1" }];
   const plan = {
     losses: { isClusterLost: true },
     backup: {},
@@ -66,4 +66,25 @@ test.each([
   [[], 0],
 ])("a PVC of the backup is gone, and the tree has %j: %i", async (stated, expected) => {
   expect((await recover({ stated }, ({ list }) => list(CLAIMS))).code).toBe(expected);
+});
+
+test("a kept PVC whose static volume was made again under its name is a finding", async () => {
+  const { code } = await recover({}, ({ list }) => list(VOLUMES, volumeNamed("pvc-1", "second")));
+  expect(code).toBe(5);
+});
+
+test.each([
+  [["git/gitea-5d8f7c9b4-x2x4z"], false],
+  [["git/gitea-runner-0"], true],
+  [["git/gitea-runner-x2x4z"], true],
+  [["code/gitea-5d8f7c9b4-x2x4z"], true],
+  [["git/gitea-5d8f7c9b4-x2x4z", "git/gitea-5d8f7c9b4-x2x4z"], true],
+])("the former directories of the pods %j are named: %s", async (pods, isNamed) => {
+  const directories = pods.map((pod, index) => ({ pod, volume: `pvc-${index}`, vm: "kw1" }));
+  jest.mocked(findStrayDirectories).mockResolvedValue({ directories, unread: [] });
+  const seeds = [{ name: "gitea", releases: [{ namespace: "git", releaseName: "gitea" }] }];
+  const plan = { claims: [], facts: { cluster: { state: "new" }, directories } };
+  const recovery = { model: { cluster: {}, gitOps: { seeds } }, plan };
+  const { findings } = await findDataStillMissing(recovery, { claims: [], findings: [] });
+  expect(findings).toHaveLength(isNamed ? 1 : 0);
 });

@@ -128,6 +128,16 @@ test.each<[string, ClaimStatus["data"], boolean]>([
   expect(text).not.toContain("--erase");
 });
 
+test.each([
+  [GONE.claim, true],
+  ["git/gitea-shared-storage", false],
+  [undefined, false],
+])("if our Gitea has the PVC %s, up refills the lost one: %s", (giteaClaim, isRefilled) => {
+  const text = textOf({ claims: [GONE] }, { giteaClaim });
+  expect(text.includes("To bring Gitea back")).toBe(isRefilled);
+  expect(text.includes("knows of no backup")).toBe(!isRefilled);
+});
+
 test("a claim whose data is gone is named, and no host has its only copy", () => {
   const text = textOf({ claims: [GONE, ON_CEPH] });
   expect(text).toMatch(/^gitea\/gitea-shared-storage +10Gi +gone /m);

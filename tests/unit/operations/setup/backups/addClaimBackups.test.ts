@@ -126,6 +126,7 @@ test("the check follows the times and the certificates of an edited schedule", a
   const generated = read("case/tree/claim-backups/prod/check/generated.yaml");
   expect(generated).toContain('claimHours: "78"');
   expect(generated).toContain('retention: ""');
+  expect(generated).toContain("giteaClaim: gitea/gitea-shared-storage");
   expect(generated).toContain("RESTIC_CACERT configmap nas ca.crt");
 });
 

@@ -138,13 +138,22 @@ function clusterHas(scheduled: string[], ...claims: string[]) {
       .map(([namespace, name]) => ({ metadata: { namespace, name }, spec: {} })),
   });
   const context = { pool: { cluster: () => ({ objects: () => objects }) } };
-  jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context }));
+  const urn = "urn:pulumi:prod::site::pulumi-microvm:components:GiteaServer$microvm:index:Seed::a";
+  const state = { resources: [{ urn, inputs: { namespace: "gitea", values: "{}" } }] };
+  jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context, state }));
 }
 
 test("backup --all succeeds while no app has a claim", async () => {
   clusterHas([], "gitea/gitea-shared-storage");
   expect(await run("-s", "prod", "backup", "--all")).toMatchObject({ code: 0 });
   expect(steps).toEqual(["cluster"]);
+});
+
+test("backup --all names the PVC of the user's own Gitea", async () => {
+  clusterHas([], "gitea/gitea-shared-storage", "code/gitea-shared-storage");
+  const { code, out } = await run("-s", "prod", "backup", "--all");
+  expect(code).toBe(5);
+  expect(out).toContain("Nothing backs up code/gitea-shared-storage.");
 });
 
 test("backup --all names a claim that it leaves out", async () => {

@@ -1,0 +1,37 @@
+/** Finds the PVC of a stack's own Gitea, as NAMESPACE/NAME. Undefined if the stack has no Gitea. */
+import { giteaClaimOfSeed, giteaClaimTitle } from "../../contract/giteaClaim";
+import type { SiteModel } from "../../site/model";
+import type { StackState } from "./state";
+
+type Site = Pick<SiteModel, "gitOps">;
+
+const giteaRelease = ({ gitOps }: Site) =>
+  gitOps?.seeds.find(({ name }) => name === "gitea")?.releases[0];
+
+export function giteaClaimInSite(site: Site): string | undefined {
+  const release = giteaRelease(site);
+  return release && giteaClaimTitle(release.namespace, release.values);
+}
+
+export const giteaClaimInState = ({ resources }: StackState): string | undefined =>
+  resources.map(({ urn, inputs }) => giteaClaimOfSeed(urn, inputs)).find(Boolean);
+
+/** What a Deployment adds to the names of its pods. Kubernetes leaves out vowels, 0, 1 and 3. */
+const POD_SUFFIX = /^[bcdfghj-np-tv-xz24-9]{1,10}-[bcdfghj-np-tv-xz24-9]{5}$/;
+
+/**
+ * Finds the former directory of Gitea's PVC, of which only the pod is known. Undefined if that pod
+ * had several volumes: then any of them may be the user's.
+ */
+export function findGiteaDirectory<Directory extends { pod?: string }>(
+  site: Site,
+  directories: readonly Directory[],
+): Directory | undefined {
+  const release = giteaRelease(site);
+  if (release === undefined) return undefined;
+  const prefix = `${release.namespace}/${release.releaseName}-`;
+  const [first, second] = directories.filter(
+    ({ pod = "" }) => pod.startsWith(prefix) && POD_SUFFIX.test(pod.slice(prefix.length)),
+  );
+  return second === undefined ? first : undefined;
+}
