@@ -90,10 +90,11 @@ function refuseRecorded(
   });
   if (!isRecorded) return;
   const setAside = orphans.filter(({ outdatedCopyOf }) => outdatedCopyOf !== undefined);
+  const purge = purgeOrphansCommand(data.host, setAside);
   const remedy =
     setAside.length === 0
       ? "Remove it from the site, run up, and repeat this command."
-      : `To erase only its old disks, which were set aside: ${purgeOrphansCommand(data.host, setAside)}`;
+      : `To erase only its old disks, which were set aside: ${purge}`;
   throw new CliError(
     `${name} is still part of the stack ${parseUrn(prefix).stack}, and keeps its data`,
     EXIT.failed,
