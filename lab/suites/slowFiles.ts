@@ -3,6 +3,7 @@
  * processes, so each takes about 10 s of processor time or more.
  */
 export const SLOW_FILES = [
+  "scripts/abandon",
   "scripts/backup",
   "scripts/claims",
   "scripts/content",

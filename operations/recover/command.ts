@@ -1,7 +1,7 @@
 /** `pulumi-microvm recover`: brings a site back after it has lost hosts, quorum or state. */
 import { isDeepStrictEqual } from "node:util";
 import { withPrivateDirectory } from "../../base/privateDirectory";
-import { ownCommand } from "../../contract/commands";
+import { ownCommand, withoutCommandMarks } from "../../contract/commands";
 import { openSiteAndEnd } from "../ending/ending";
 import { withJobLock } from "../lock/jobLock";
 import { watchState } from "../pulumi/stacks";
@@ -59,13 +59,18 @@ async function recover(
   const name = bareStackName(flags.stack);
   const requireSameState = await watchState(flags, "recover");
   const state = await readRecordedState(terminal, flags);
-  const plan = await terminal.during("looking at the hosts and the backups", () =>
-    withSiteHosts(site, async (context) => {
-      const made = await planRecovery(context, site, state, options);
-      if (made !== undefined) await context.pool.clusterLock.requireFree(context, "recover");
-      return made;
-    }),
-  );
+  const plan = await terminal
+    .during("looking at the hosts and the backups", () =>
+      withSiteHosts(site, async (context) => {
+        const made = await planRecovery(context, site, state, options);
+        if (made !== undefined) await context.pool.clusterLock.requireFree(context, "recover");
+        return made;
+      }),
+    )
+    .catch(async (error: unknown) => {
+      if (needsStackForRemedy(error)) await keepStack();
+      throw error;
+    });
   if (plan === undefined) {
     terminal.print(
       `No host, quorum or claim of ${name} is known to be lost, so nothing was changed.\n` +
@@ -90,6 +95,11 @@ async function recover(
   });
   return openSiteAndEnd(terminal, flags, describeRecoveryEnding(name, plan, outcome));
 }
+
+/** On a new machine, our other commands find no stack unless this one leaves it. */
+const needsStackForRemedy = (error: unknown): boolean =>
+  error instanceof CliError &&
+  /pulumi-microvm (ssh|purge) /.test(withoutCommandMarks(error.remedy ?? ""));
 
 /** The runs of Pulumi in the work share the lock. */
 function withClusterLocked<T>(

@@ -74,3 +74,18 @@ test("a controller sends its backup through the proxy, and asks its own API dire
     "kubectl directly",
   ]);
 });
+
+test("a backup of the cluster gets the marks of its VMs as tags", async () => {
+  writeFileSync(join(work, "restic"), '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
+  const send = async (marks: string) => {
+    const script = `${assembleScript("k0s-upload")}
+      upload_directory=$work archive_name=a store=b
+      open_store() { :; }
+      cluster_identity() { echo uid; }
+      run_k0s() { printf '${marks}'; }
+      send_backup 60`;
+    return (await bash(script)).split("\n").at(-1);
+  };
+  expect(await send("kc1@5,kw1@5=2")).toContain(" --host=uid --tag=kc1@5,kw1@5=2 --stdin ");
+  expect(await send("")).toContain(" --host=uid --stdin ");
+});
