@@ -40,6 +40,7 @@ const OPERATIONS = [
   "setup/init",
   "setup/init/inventory",
   "deploy",
+  "namesakes",
   "backups",
   "backups/cluster",
   "backups/claims",

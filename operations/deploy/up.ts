@@ -143,7 +143,7 @@ export async function checkPlanAgainstBackups(
   { cluster, takenOverVms }: PreviewModel,
 ): Promise<void> {
   if (takenOverVms !== undefined) {
-    const { refuseAbandonedTakeover } = await import("../recover/vms/takeover.js");
+    const { refuseAbandonedTakeover } = await import("../namesakes/takeover.js");
     await refuseAbandonedTakeover(terminal, flags);
   }
   if (!cluster?.steps.some(({ action }) => action === "found")) return;

@@ -3,7 +3,7 @@
  *
  * Example: hv2 has `forget: true`, and the site now has kc1 and kw2 on hv1, which lacks them. So
  * both VMs are lost. kc1 was the only controller, so the cluster is lost too. The same holds if hv1
- * has VMs of these names that the site has abandoned: vms/identity.ts.
+ * has VMs of these names that the site has abandoned: namesakes/identity.ts.
  */
 import { moveRecordPath } from "../../clients/host/vmPlace";
 import { quorumSize } from "../../clients/k0s/members";
@@ -15,11 +15,11 @@ import type { SurveyedMember } from "../../provider/commands/recover";
 import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
 import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost } from "./cluster/survey";
-import { judgeFoundVms, listKnownMarks } from "./vms/identity";
-import type { JudgedVm } from "./vms/identity";
-import type { RecordedVm } from "./vms/survey";
-import { refuseDoubtfulVms, refuseLiveAbandonedVms, refuseUnfitChoices } from "./vms/text";
-import type { OwnerChoices } from "./vms/text";
+import { judgeFoundVms, listKnownMarks } from "../namesakes/identity";
+import type { JudgedVm } from "../namesakes/identity";
+import type { RecordedVm } from "../namesakes/survey";
+import { refuseDoubtfulVms, refuseLiveAbandonedVms, refuseUnfitChoices } from "./vmText";
+import type { OwnerChoices } from "./vmText";
 
 export interface PlacedVm {
   name: string;

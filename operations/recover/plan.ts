@@ -42,7 +42,7 @@ import {
   refuseWithoutLostCluster,
 } from "./refusals";
 import { refuseAnsweringVms, surveySite } from "./site";
-import type { OwnerChoices } from "./vms/text";
+import type { OwnerChoices } from "./vmText";
 
 export interface RecoveryOptions extends OwnerChoices {
   /** The file or the name of a backup of the cluster. Default: the newest one that is found. */

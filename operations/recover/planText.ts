@@ -5,7 +5,7 @@ import { list } from "../../contract/plural";
 import { describeClaimFate, describeUnusedData } from "./claimText";
 import { listPlacedVms } from "./losses";
 import type { RecoveryPlan } from "./plan";
-import { describeJudgedVms } from "./vms/text";
+import { describeJudgedVms } from "./vmText";
 
 type Row = [subject: string, fate: string];
 

@@ -11,7 +11,7 @@ import type { SiteModel } from "../../site/model";
 import { runHostCheck, collectHostDemand } from "../../provider/commands/hostChecks";
 import { refuseRecovery } from "../terminal/errors";
 import type { SiteLosses } from "./losses";
-import type { FoundVm } from "./vms/survey";
+import type { FoundVm } from "../namesakes/survey";
 
 /** `abandoned`: the VMs whose images stay beside the new ones. */
 export async function refuseCrowdedHosts(

@@ -11,19 +11,18 @@ import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { findAnsweringAddresses, surveyMembers } from "../../provider/commands/recover";
 import type { SurveyedMember } from "../../provider/commands/recover";
 import type { SiteModel } from "../../site/model";
-import { findClusterBackups } from "../backups/cluster/search";
+import { listBackupsAsWitnesses } from "../namesakes/witnesses";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";
 import { withRevealedSecrets } from "../stack/stack";
 import type { StackState } from "../stack/state";
-import { readTreeOffline } from "../stack/tree";
 import { refuseRecovery } from "../terminal/errors";
 import { surveyHostForRecovery } from "./cluster/survey";
 import type { SurveyedHost } from "./cluster/survey";
 import { leaveOutAbandonedVms } from "./losses";
 import type { RecordedSite, SiteLosses, SiteReading, SiteSurvey } from "./losses";
-import { listRecordedVms } from "./vms/survey";
-import type { OwnerChoices } from "./vms/text";
+import { listRecordedVms } from "../namesakes/survey";
+import type { OwnerChoices } from "./vmText";
 
 export const surveySiteMembers = (
   context: Context,
@@ -54,24 +53,6 @@ function isAsRecorded({ recorded, hosts }: Omit<SiteReading, "backups">): boolea
   const isThere = (host: string): boolean =>
     hosts.some(({ name, hasRecords }) => name === host && hasRecords);
   return Object.keys(recorded.hosts).every(isThere) && Object.entries(recorded.vms).every(hasVm);
-}
-
-/** What cannot be listed tells nothing. A later step refuses it, if it needs these backups. */
-async function listBackupsAsWitnesses(
-  context: Context,
-  { model, flags, signal }: SiteAccess,
-  scratch: string,
-): Promise<SiteReading["backups"]> {
-  if (model.cluster === undefined) return [];
-  const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
-  const objects = tree?.read.objects ?? [];
-  return findClusterBackups(context, {
-    objects,
-    scratch,
-    signal,
-    skipsUnreadable: true,
-    remarks: [],
-  });
 }
 
 async function readSite(

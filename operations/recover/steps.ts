@@ -29,7 +29,7 @@ import type { RecoveryPlan } from "./plan";
 import { isRecordRecent } from "./record";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
-import { markVmsInCluster, setAbandonedVmsAside } from "./vms/steps";
+import { markVmsInCluster, setAbandonedVmsAside } from "./vmSteps";
 
 const APPS_SECONDS = 300;
 

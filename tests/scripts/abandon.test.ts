@@ -3,7 +3,7 @@ import * as fs from "node:fs";
 import { parseProviderConfig } from "../../base/parseConfig";
 import { listOutdatedImages } from "../../observation/outdatedImages";
 import { readVmMarks, writeVmMarks } from "../../observation/recoveryRecord";
-import { listFoundVms } from "../../operations/recover/vms/survey";
+import { listFoundVms } from "../../operations/namesakes/survey";
 import { withOpenHosts } from "../../operations/stack/stackHosts";
 import { setAbandonedVmAside } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";

@@ -5,8 +5,8 @@ import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { hostHasStackRecords } from "../../../observation/stackRecords";
-import { listFoundVms } from "../vms/survey";
-import type { FoundVm } from "../vms/survey";
+import { listFoundVms } from "../../namesakes/survey";
+import type { FoundVm } from "../../namesakes/survey";
 
 export interface SurveyedHost {
   name: string;

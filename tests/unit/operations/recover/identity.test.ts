@@ -9,9 +9,9 @@ import {
   listPlacedVms,
 } from "../../../../operations/recover/losses";
 import type { SiteReading } from "../../../../operations/recover/losses";
-import type { FoundVm } from "../../../../operations/recover/vms/survey";
-import { describeJudgedVms } from "../../../../operations/recover/vms/text";
-import type { OwnerChoices } from "../../../../operations/recover/vms/text";
+import type { FoundVm } from "../../../../operations/namesakes/survey";
+import { describeJudgedVms } from "../../../../operations/recover/vmText";
+import type { OwnerChoices } from "../../../../operations/recover/vmText";
 import type { CliError } from "../../../../operations/terminal/errors";
 
 const day = (number: number) => Date.UTC(2027, 0, number) / 1000;

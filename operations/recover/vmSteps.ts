@@ -1,18 +1,18 @@
 /** The steps of a recovery that record which VMs are the site's, and that set the others aside. */
-import { isController } from "../../../contract/names";
+import { isController } from "../../contract/names";
 import {
   CLUSTER_RESTORED_ANNOTATION,
   VM_MARKS_ANNOTATION,
   formatVmMarks,
   parseVmMarks,
-} from "../../../contract/vmMarks";
-import { patchObject } from "../../../clients/kube/volumes";
-import { writeVmMarks } from "../../../observation/recoveryRecord";
-import { setAbandonedVmAside } from "../../../provider/commands/recover";
-import { withClusterApi } from "../../stack/releasedVolumes";
-import { withSiteHosts } from "../../stack/siteHosts";
-import { listAbandonedInTheWay, listMarksOfRecovery } from "../losses";
-import type { Recovery } from "../runs";
+} from "../../contract/vmMarks";
+import { patchObject } from "../../clients/kube/volumes";
+import { writeVmMarks } from "../../observation/recoveryRecord";
+import { setAbandonedVmAside } from "../../provider/commands/recover";
+import { withClusterApi } from "../stack/releasedVolumes";
+import { withSiteHosts } from "../stack/siteHosts";
+import { listAbandonedInTheWay, listMarksOfRecovery } from "./losses";
+import type { Recovery } from "./runs";
 
 const MARKED_NAMESPACE = "/api/v1/namespaces/kube-system";
 

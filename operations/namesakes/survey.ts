@@ -1,15 +1,15 @@
 /** Reads the facts that tell a VM from its namesakes, from a host and from the state. Pure. */
-import { hostNameNow } from "../../../base/configSchema";
-import type { ProviderConfig } from "../../../base/configSchema";
-import { stackOwnership } from "../../../base/ownership";
-import { parseRecord } from "../../../base/record";
-import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { isVmDown } from "../../../clients/host/facts/vmFacts";
-import { vmMoveRecord } from "../../../clients/host/vmPlace";
-import { HOST_STATE_DIRECTORY } from "../../../contract/names";
-import { isVmLive } from "../../../observation/returnedHosts";
-import { selectResources } from "../../pulumi/resources";
-import type { ExportedResource } from "../../pulumi/stacks";
+import { hostNameNow } from "../../base/configSchema";
+import type { ProviderConfig } from "../../base/configSchema";
+import { stackOwnership } from "../../base/ownership";
+import { parseRecord } from "../../base/record";
+import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { isVmDown } from "../../clients/host/facts/vmFacts";
+import { vmMoveRecord } from "../../clients/host/vmPlace";
+import { HOST_STATE_DIRECTORY } from "../../contract/names";
+import { isVmLive } from "../../observation/returnedHosts";
+import { selectResources } from "../pulumi/resources";
+import type { ExportedResource } from "../pulumi/stacks";
 
 export interface RecordedVm {
   /** Its host, and the one that it may still be on during a move. */

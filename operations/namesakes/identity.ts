@@ -10,9 +10,9 @@
  * So the kw1 on hv1 is abandoned. A state of February would change nothing, because the mark is
  * later. Neither would a mark of March count against a kw1 that was made in June.
  */
-import type { VmMark } from "../../../contract/vmMarks";
-import { findLatestClusterLine, clusterBackupSeconds } from "../../backups/cluster/lines";
-import type { ClusterBackupName } from "../../backups/cluster/lines";
+import type { VmMark } from "../../contract/vmMarks";
+import { findLatestClusterLine, clusterBackupSeconds } from "../backups/cluster/lines";
+import type { ClusterBackupName } from "../backups/cluster/lines";
 import type { FoundVm, RecordedVm } from "./survey";
 
 /** The state records a volume a moment after its image was made, by another clock. */

@@ -1,11 +1,11 @@
 /** What `recover` says about VMs that are, or may be, no longer the site's. Pure. */
-import { formatSnapshotTime } from "../../../clients/k8up/history";
-import { ownCommand } from "../../../contract/commands";
-import { DOCS } from "../../../contract/manual";
-import { list } from "../../../contract/plural";
-import { describeOldVms } from "../../../observation/returnedHosts";
-import { failUsage, refuseRecovery } from "../../terminal/errors";
-import type { JudgedVm, VmWitness } from "./identity";
+import { formatSnapshotTime } from "../../clients/k8up/history";
+import { ownCommand } from "../../contract/commands";
+import { DOCS } from "../../contract/manual";
+import { list } from "../../contract/plural";
+import { describeOldVms } from "../../observation/returnedHosts";
+import { failUsage, refuseRecovery } from "../terminal/errors";
+import type { JudgedVm, VmWitness } from "../namesakes/identity";
 
 /** What the owner has said about the hosts and the VMs. */
 export interface OwnerChoices {
