@@ -39,6 +39,13 @@ const checkFault = z.object({
   member: z.string().optional(),
   /** The one that is damaged. Absent in a result of 0.12.0. */
   repository: z.enum(["cluster", "claims"]).optional(),
+  /** Of a `writer` that has backups of the claim. Absent in older results. */
+  lines: z
+    .object({
+      newest: z.iso.datetime().optional(),
+      other: z.object({ snapshot: z.hex(), time: z.iso.datetime(), isLater: z.boolean() }),
+    })
+    .optional(),
   cause: z.string(),
 });
 export type BackupCheckFault = z.infer<typeof checkFault>;

@@ -22,6 +22,8 @@ import {
   volumeChosenAt,
   volumeDataSince,
 } from "./history";
+import { findEarlierLine, findLaterLine } from "./lines";
+import type { OtherLine } from "./lines";
 import {
   K8UP_API,
   K8UP_BACKUP,
@@ -45,6 +47,8 @@ export interface ClaimBackup {
   unrestored?: string;
   /** The time of the last backup by a second writer, unless the user has declined that. */
   foreign?: string;
+  /** Present with `foreign` if the receipts tell which backup is of the other volume. */
+  otherLine?: OtherLine;
   /** When the user has last accepted its volume. */
   accepted?: string;
   /** Until when pruning spares that backup, or else `newest` if incomplete ones follow it. */
@@ -209,13 +213,16 @@ function assessClaim(
       schedules.flatMap((one) => one.volumeNames),
     );
   const wantsBackups = isMounted || wish === "invalid";
-  const foreign = history.foreign.findLast(
+  const undeclined = history.foreign.filter(
     (one) => isPast(one) && isSnapshotAfter(one, volumeChosenAt(volume)),
-  )?.time;
+  );
+  const otherLine = findLaterLine(claim, snapshots, now) ?? findEarlierLine(undeclined);
+  const foreign = undeclined.at(-1)?.time ?? otherLine?.time;
   const accepted = volume.metadata.annotations[CLAIM_ACCEPTED];
   const common: Omit<ClaimBackup, "state"> = {
     ...(newest && { newest }),
     ...(foreign && { foreign }),
+    ...(otherLine && { otherLine }),
     ...(accepted && { accepted }),
     ...(RESTORED_SNAPSHOT in volume.metadata.annotations && { isRestored: true }),
     ...(obstacle && { obstacle }),

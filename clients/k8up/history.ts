@@ -12,6 +12,7 @@
  *
  * If the disk was only cut off, its old cluster can return, and back it up on Saturday. That is a
  * second writer: its snapshot is the newest, but lacks all that the app has written since Friday.
+ * Only an older wrapper makes such a snapshot: lines.ts.
  */
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
 import { plural } from "../../contract/plural";
@@ -45,9 +46,9 @@ export const volumeChosenAt = (volume: PersistentVolume): number =>
 export const isSnapshotAfter = ({ time }: ClaimSnapshot, moment: number): boolean =>
   Date.parse(time) >= moment + 1000;
 
-/** When the claim of a snapshot was made. NaN if that was not recorded. */
+/** When the claim of a snapshot was made, or its volume last accepted. NaN if not recorded. */
 export const snapshotClaimSince = ({ receipt }: ClaimSnapshot): number =>
-  Date.parse(receipt?.since ?? "");
+  Math.max(Date.parse(receipt?.since ?? ""), Date.parse(receipt?.chosen ?? "") || 0);
 
 /**
  * Whether the claim had a later volume when the snapshot was made. One cluster cannot do that.

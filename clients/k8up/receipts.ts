@@ -20,10 +20,12 @@ const receipt = z.object({
   claim: z.string(),
   /** `incomplete`: some files were unreadable. `failed`: there is no snapshot of the data. */
   result: z.enum(["complete", "incomplete", "failed"]).catch("incomplete"),
-  /** The name of the PersistentVolume. Absent, like the next two, if the pod could not ask. */
+  /** The name of the PersistentVolume. Absent, like the next three, if the pod could not ask. */
   volume: z.string().optional(),
   /** When the claim was made. It cannot have had another volume since. */
   since: z.string().optional(),
+  /** When the user had last run `claims accept` for the claim. Older wrappers do not record it. */
+  chosen: z.string().optional(),
   /** Whether the user had restored, reattached or accepted this volume. */
   accepted: z.stringbool().optional(),
 });
@@ -103,8 +105,10 @@ const worstReceipt = (all: readonly BackupReceipt[]): BackupReceipt | undefined 
 
 /** Two clusters with one schedule can begin in the same second. Neither backup then counts. */
 function mergeReceipts(ofSecond: readonly BackupReceipt[]): BackupReceipt | undefined {
-  const found = worstReceipt(ofSecond);
-  if (found === undefined || ofSecond.every(({ volume }) => volume === found.volume)) return found;
+  // An attempt that has failed or was refused has made no snapshot.
+  const withData = ofSecond.filter(({ result }) => result !== "failed");
+  const found = worstReceipt(withData.length > 0 ? withData : ofSecond);
+  if (found === undefined || withData.every(({ volume }) => volume === found.volume)) return found;
   return { claim: found.claim, result: found.result, volume: "one of two" };
 }
 

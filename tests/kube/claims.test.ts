@@ -8,6 +8,7 @@ import { testDailyCheck } from "./claims/dailyCheck";
 import { testDatabases } from "./claims/databases";
 import { backups as mockCluster } from "./claims/harness";
 import { testInterruptedRestores } from "./claims/interruptions";
+import { testLines } from "./claims/lines";
 import { testNeighbours, testUpkeep } from "./claims/neighbours";
 import { testRepository } from "./claims/repository";
 import { testPodSettings } from "./claims/settings";
@@ -34,6 +35,7 @@ afterAll(() => mockCluster.stop());
 // These tests run side by side, because K8up looks at its jobs only every five seconds.
 describe("backups of claims", () => {
   testChoiceOfSnapshot();
+  testLines();
   testNeighbours();
   testRepository();
   testDatabases();

@@ -12,13 +12,18 @@ const START = Date.now();
 const ago = (hours: number): string =>
   new Date(START - hours * 3_600_000).toISOString().replace(/\.\d+/, "");
 
-/** Returns the kinds of the faults. The command finds the inputs in $1, $2 and so on. */
-function judge(command: string, ...inputs: unknown[]): string[] {
+/** Returns the faults as lines of JSON. The command finds the inputs in $1, $2 and so on. */
+function runVerdict(command: string, ...inputs: unknown[]): string {
   const script = assembleScript("backup-verdicts") + command;
   const texts = inputs.map((one) => JSON.stringify(one));
-  const output = execFileSync("bash", ["-c", script, "bash", ...texts], { encoding: "utf8" });
-  return [...output.matchAll(/"kind":"(\w+)"/g)].map(([, kind = ""]) => kind);
+  return execFileSync("bash", ["-c", script, "bash", ...texts], { encoding: "utf8" });
 }
+
+const kindsIn = (output: string): string[] =>
+  [...output.matchAll(/"kind":"(\w+)"/g)].map(([, kind = ""]) => kind);
+
+const judge = (command: string, ...inputs: unknown[]): string[] =>
+  kindsIn(runVerdict(command, ...inputs));
 
 test.each([
   ["hourly", 2.9, false],
@@ -46,6 +51,8 @@ interface Backup {
   age: number;
   volume?: string;
   since?: number;
+  /** When its volume was last accepted. */
+  chosen?: number;
   result?: string;
 }
 interface Claim {
@@ -57,6 +64,7 @@ interface Claim {
 }
 
 const OLD = { volume: "pvc-old", since: 900 };
+const LATER = { volume: "pvc-later", since: 10 };
 const accepted = (hours: number) => ({
   [CLAIM_ACCEPTED]: ago(hours),
   [CLAIM_DATA_SINCE]: ago(hours),
@@ -120,7 +128,8 @@ const CLAIMS: [string, Claim, string[]][] = [
   ],
 ];
 
-test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
+/** Returns the output of the daily check, and what `status` observes. */
+async function judgeTwice(given: Claim) {
   const { age = 1000, annotations = {} } = given;
   const metadata = { name: "data", namespace: "shop", creationTimestamp: ago(age), annotations };
   const claim = { metadata, spec: given.isUnbound ? {} : { volumeName: "pvc-now" } };
@@ -129,7 +138,9 @@ test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
   const schedules = [{ ...schedule(namespace), metadata: ofSchedule }];
   const snapshots = given.backups.flatMap((backup) => {
     const { volume = "pvc-now", since = age, result = "complete" } = backup;
-    const receipt = `/receipt?claim=data&volume=${volume}&since=${ago(since)}&result=${result}`;
+    const chosen = backup.chosen === undefined ? "" : `&chosen=${ago(backup.chosen)}`;
+    const fields = `volume=${volume}&since=${ago(since)}${chosen}&result=${result}`;
+    const receipt = `/receipt?claim=data&${fields}`;
     const paths = result === "failed" ? [receipt] : ["/data/data", receipt];
     return paths.map((path) => ({
       id: path + String(backup.age),
@@ -147,7 +158,7 @@ test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
     { kind: "Schedule", ...schedules[0] },
   ];
   const stored = snapshots.map((one) => ({ ...one, hostname: "shop" }));
-  expect(judge('judge_claims <<<"$*"', settings, { items }, stored)).toEqual(kinds);
+  const output = runVerdict('judge_claims <<<"$*"', settings, { items }, stored);
 
   const { objects } = clusterWith({
     "/apis/k8up.io/v1/schedules": schedules,
@@ -160,7 +171,12 @@ test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
     "/api/v1/persistentvolumeclaims": [claim],
     [VOLUMES]: [{ metadata: { ...metadata, name: "pvc-now" }, spec: {} }],
   });
-  const seen = await observeClaimBackups(objects);
+  return { output, seen: await observeClaimBackups(objects) };
+}
+
+test.each(CLAIMS)("a claim with %s", async (_, given, kinds) => {
+  const { output, seen } = await judgeTwice(given);
+  expect(kindsIn(output)).toEqual(kinds);
   const own = seen?.claims["shop/data"];
   const ofStatus = {
     writer: own?.foreign,
@@ -184,4 +200,91 @@ test.each([
   const items = [{ kind: "PersistentVolumeClaim", metadata, spec: { volumeName: "pvc-now" } }];
   const settings = { data: { claimHours: "30", namespaces: "[]", giteaClaim } };
   expect(judge('judge_claims <<<"$*"', settings, { items }, [])).toEqual(kinds);
+});
+
+/** The last column: the age of the other line's backup to offer, and whether that line is later. */
+test.each<[string, Claim, [number, boolean] | undefined]>([
+  ["a later volume", { backups: [{ age: 20 }, { age: 5, ...LATER }] }, [5, true]],
+  [
+    "a later volume, and a newer stale backup",
+    { backups: [{ age: 5, ...LATER }, { age: 20 }, { age: 1 }] },
+    [5, true],
+  ],
+  [
+    "a later volume whose last backup is incomplete",
+    { backups: [{ age: 20 }, { age: 5, ...LATER }, { age: 4, ...LATER, result: "incomplete" }] },
+    [5, true],
+  ],
+  [
+    "two later volumes",
+    {
+      backups: [
+        { age: 20 },
+        { age: 5, ...LATER, volume: "pvc-last", since: 6 },
+        { age: 4, ...LATER },
+      ],
+    },
+    [5, true],
+  ],
+  [
+    "a later volume, declined since",
+    { backups: [{ age: 20 }, { age: 5, ...LATER }], annotations: accepted(3) },
+    undefined,
+  ],
+  [
+    "a declined volume that has another backup",
+    { backups: [{ age: 20 }, { age: 2, ...LATER }], annotations: accepted(3) },
+    [2, false],
+  ],
+  [
+    "an earlier volume",
+    { age: 30, backups: [{ age: 20 }, { age: 5, ...OLD }], annotations: accepted(30) },
+    [5, false],
+  ],
+  [
+    "an earlier volume that its cluster has accepted since",
+    { age: 30, backups: [{ age: 20 }, { age: 5, ...OLD, chosen: 6 }] },
+    [5, true],
+  ],
+  [
+    "a choice that only the receipts remember",
+    {
+      backups: [
+        { age: 5, ...LATER },
+        { age: 2, chosen: 3 },
+      ],
+    },
+    [5, false],
+  ],
+  [
+    "a volume from the future",
+    { backups: [{ age: 20 }, { age: -50, ...LATER, since: -40 }] },
+    undefined,
+  ],
+])("the other line of a claim with %s", async (_, given, expected) => {
+  const { output, seen } = await judgeTwice(given);
+  const other = expected && {
+    snapshot: `/data/data${expected[0]}`,
+    time: ago(expected[0]),
+    isLater: expected[1],
+  };
+  const { otherLine, newest } = seen?.claims["shop/data"] ?? {};
+  expect(otherLine).toEqual(other);
+  const faults = output
+    .split("\n")
+    .filter(Boolean)
+    .map((line): unknown => JSON.parse(line));
+  expect(faults).toMatchObject(other ? [{ kind: "writer", lines: { newest, other } }] : []);
+});
+
+test("a refused attempt of another cluster spoils no backup of its second", async () => {
+  const backups = [{ age: 1 }, { age: 1, ...OLD, result: "failed" }];
+  const { output, seen } = await judgeTwice({ age: 50, backups, annotations: accepted(50) });
+  expect(seen?.claims["shop/data"]).toEqual({
+    state: "scheduled",
+    newest: ago(1),
+    accepted: ago(50),
+  });
+  expect(kindsIn(output)).toEqual(["writer"]);
+  expect(output).toContain("has made no backup");
 });

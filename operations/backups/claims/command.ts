@@ -27,6 +27,7 @@ import type { Ending } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
 import { explainCheckFault } from "../../status/findings/dailyCheck";
 import { asFault } from "../../status/findings/finding";
+import { explainTwoLines } from "../../status/findings/twoLines";
 import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
@@ -41,6 +42,7 @@ import type { ClaimWork } from "./pods";
 import type { RestoreLosses } from "./restic";
 import { restoreClaims } from "./restore";
 import type { RestoredClaim } from "./restore";
+import { refuseStaleVolumes } from "./staleVolumes";
 import { withClaimWork } from "./work";
 import type { ClaimWorkWithHosts } from "./work";
 
@@ -101,22 +103,28 @@ export async function backUpClaimsAndReport(
   for (const [claim, { obstacle }] of await observe()) {
     if (obstacle) terminal.note(`warning: ${describeBackupObstacle(claim, obstacle)}`);
   }
+  await refuseStaleVolumes(work, schedule);
   const { began, explainClaim } = await backUpNamespace(work, schedule);
   const claims = (await observe()).filter(([, { state }]) => state !== "excluded");
   if (claims.length === 0) terminal.print(`${schedule.namespace} has no claim to back up.`);
   let isComplete = true;
-  for (const [claim, { newest = "", lastFailure, skipped }] of claims) {
+  for (const [claim, { newest, lastFailure, skipped, otherLine }] of claims) {
     if (skipped !== undefined) {
       isComplete = false;
       terminal.note(`error: ${describeSkippedClaim(claim, skipped)}\n${SKIPPED_CLAIM_REMEDY}`);
       continue;
     }
     const cause = await explainClaim(claim.slice(prefix.length));
-    if (cause === undefined && Date.parse(newest) >= Date.parse(began)) {
+    if (cause === undefined && Date.parse(newest ?? "") >= Date.parse(began)) {
       terminal.print(`${claim} is backed up.`);
       continue;
     }
     isComplete = false;
+    if (otherLine?.isLater) {
+      const { what, remedy } = explainTwoLines(claim, newest, otherLine);
+      terminal.note(`error: ${claim} was not backed up\n${what}\n${remedy}`);
+      continue;
+    }
     terminal.note(
       cause !== undefined || lastFailure !== undefined
         ? `error: ${claim} has no complete new backup: ${cause ?? "restic has failed"}\n` +

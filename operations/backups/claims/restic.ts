@@ -10,7 +10,7 @@ import { printableShellWord } from "../../../base/shell";
 import { DAY_MS, PollAgain, poll, within } from "../../../base/wait";
 import { claimPathInSnapshot } from "../../../clients/k8up/objects";
 import { readClaimRecords, resticSnapshotList } from "../../../clients/k8up/receipts";
-import type { ClaimSnapshot } from "../../../clients/k8up/receipts";
+import type { ClaimSnapshot, ListedSnapshot } from "../../../clients/k8up/receipts";
 import { ApiFailure, isApiOutage, isConflict } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
@@ -39,13 +39,24 @@ export async function listResticSnapshots(
   access: ResticAccess,
   claim: PvcName,
 ): Promise<ClaimSnapshot[]> {
+  const listed = await listNamespaceSnapshots(work, access, claim.namespace, claim.name);
+  return readClaimRecords(listed, claim.name).snapshots;
+}
+
+/** The same with the receipts, for all claims of a namespace or for one. */
+export async function listNamespaceSnapshots(
+  work: ClaimWork,
+  access: ResticAccess,
+  namespace: string,
+  claim?: string,
+): Promise<ListedSnapshot[]> {
   const { objects, call } = work;
-  const { namespace } = claim;
-  const doing = `reading the backups of ${pvcTitle(claim)}`;
+  const names = claim === undefined ? [namespace] : [namespace, claim];
+  const doing = `reading the backups of ${names.join("/")}`;
   call.status(doing);
   await deleteAbandonedListings(work, namespace);
   const request = {
-    args: ["list", namespace, claim.name],
+    args: ["list", ...names],
     placement: await placeOnAnyNode(objects),
   };
   const name = `backups-${randomBytes(5).toString("hex")}`;
@@ -62,9 +73,9 @@ export async function listResticSnapshots(
     const lists = lines
       .map((line) => fromJson(resticSnapshotList, line))
       .filter((one) => one !== undefined);
-    if (lists.length !== 2)
+    if (lists.length !== (claim === undefined ? 1 : 2))
       throw new ProviderError("operation", `${doing}: restic printed no list`);
-    return readClaimRecords(lists.flat(), claim.name).snapshots;
+    return lists.flat();
   } finally {
     await objects.delete(podApiPath(started), started.metadata.uid);
   }

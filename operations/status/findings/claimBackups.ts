@@ -22,6 +22,7 @@ import type { ClaimRow } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
+import { explainSecondWriter, explainTwoLines } from "./twoLines";
 
 const backupFault = (owner: string, what: string, ...remedy: string[]): StackFinding =>
   asFault("backup", `backups of ${owner}`, what, ...remedy);
@@ -35,16 +36,13 @@ export function findClaimBackupFaults({ apps }: ObservedStack, now: number): Sta
   const rows = joinClaimRows(apps);
   const blocked = listBlockedByLostVolume(rows);
   const overdue = rows.filter(
-    (row) => row.state === "overdue" && row.data !== "gone" && !blocked.includes(row),
+    (row) =>
+      row.state === "overdue" && row.data !== "gone" && !blocked.includes(row) && !isStale(row),
   );
   const namespaces = new Set([...backups.failed, ...overdue.map(claimRowNamespace)]);
   return [
     ...(backups.unbound ?? []).map(explainUnboundClaim),
-    ...rows.flatMap(({ claim, foreign }) =>
-      foreign
-        ? explainSecondWriter(claim, `its last backup is of ${formatSnapshotTime(foreign)}`)
-        : [],
-    ),
+    ...rows.flatMap((row) => judgeOtherLine(row) ?? []),
     ...rows.flatMap((row) => judgeClaim(row, now) ?? []),
     ...Object.entries(backups.neverRunning ?? {}).map(([name, when]) =>
       backupFault(
@@ -97,15 +95,14 @@ export const explainUnboundClaim = (claim: string): StackFinding =>
 export const explainSkippedClaim = (claim: string, cause: string): StackFinding =>
   backupFault(claim, describeSkippedClaim(claim, cause), SKIPPED_CLAIM_REMEDY);
 
-export const explainSecondWriter = (claim: string, cause: string): StackFinding =>
-  backupFault(
-    claim,
-    `A second cluster backs up another volume as ${claim}: ${cause}\n` +
-      "These backups do not count here, but may have writes that this cluster lacks.",
-    "Switch that cluster off. It may run on a host that a recovery has given up.",
-    `To see its backups: ${claimsSubcommand("list", [claim])}`,
-    `Then, to keep the present data: ${claimsSubcommand("accept", [claim])}`,
-  );
+function judgeOtherLine({ claim, newest, foreign, otherLine }: ClaimRow): StackFinding | undefined {
+  if (otherLine !== undefined) return explainTwoLines(claim, newest, otherLine);
+  if (foreign === undefined) return undefined;
+  return explainSecondWriter(claim, `its last backup is of ${formatSnapshotTime(foreign)}`);
+}
+
+/** Its backups are refused, so only the choice of a line helps, and no repetition. */
+const isStale = ({ otherLine }: ClaimRow): boolean => otherLine?.isLater === true;
 
 /** The trouble of one claim, which can also stop the backups of its neighbours. */
 function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {
@@ -117,7 +114,7 @@ function judgeClaim(row: ClaimRow, now: number): StackFinding | undefined {
     const what = `${claim} makes the backups of its namespace fail.\n${obstacle}`;
     return backupFault(claim, what, EXCLUDE_CLAIM_REMEDY);
   }
-  if (lastFailure === undefined || data === "gone") return undefined;
+  if (lastFailure === undefined || data === "gone" || isStale(row)) return undefined;
   const cause = lastFailure === "incomplete" ? ": some files were unreadable" : "";
   const limit = unrestored ? "" : describeBackupPruning("Its last good backup", keptUntil, now);
   return backupFault(

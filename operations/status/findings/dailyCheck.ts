@@ -5,11 +5,12 @@ import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dail
 import { formatSnapshotTime } from "../../../clients/k8up/history";
 import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { explainSecondWriter, explainSkippedClaim, explainUnboundClaim } from "./claimBackups";
+import { explainSkippedClaim, explainUnboundClaim } from "./claimBackups";
 import { asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 import { listOpenCheckFaults } from "./superseded";
+import { explainSecondWriter, explainTwoLines } from "./twoLines";
 
 const CHECK = "check of the backups";
 const AGAIN = `Then check again: ${ownCommand("claims check")}`;
@@ -55,7 +56,7 @@ function isOverdue(job: BackupCronJob, last: string | undefined, now: number): b
 }
 
 export function explainCheckFault(fault: BackupCheckFault): StackFinding {
-  const { kind, claim = "", member = "", cause } = fault;
+  const { kind, claim = "", member = "", lines, cause } = fault;
   const [namespace = ""] = claim.split("/");
   switch (kind) {
     case "store":
@@ -95,6 +96,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
     case "unbound":
       return explainUnboundClaim(claim);
     case "writer":
+      if (lines !== undefined) return explainTwoLines(claim, lines.newest, lines.other);
       if (claim !== "") return explainSecondWriter(claim, cause);
       return asFault(
         "backup",

@@ -33,9 +33,12 @@ RECEIPTS='
   def receipt_fields: .paths[0][9:] | split("&") | map(split("=") | {(.[0]): .[1]}) | add;
   def receipts_by_claim:
     map(.time |= seconds)
-    | INDEX("\(.hostname) \(.paths[0]) \(.time)") as $snapshots
+    | (reduce .[] as $one ({}; .["\($one.hostname) \($one.paths[0]) \($one.time)"] += [$one.id]))
+      as $ids
     | map(select(.paths[0] | startswith("/receipt?")) | {hostname, time} + receipt_fields)
-    | map(.has_data = ($snapshots["\(.hostname) /data/\(.claim) \(.time)"] != null))
+    | map(.since = ([.since, .chosen | values | seconds] | max))
+    | map(.ids = if .result == "failed" then null
+                 else $ids["\(.hostname) /data/\(.claim) \(.time)"] end)
     | group_by([.hostname, .claim])
     | map(sort_by(.time))
     | INDEX("\(.[0].hostname)/\(.[0].claim)");'
@@ -58,23 +61,44 @@ HISTORY='
     | ($marks | has("pulumi-microvm/accepted") or has("pulumi-microvm/reattached")) as $is_accepted
     | ($all | map(select((.volume // $volume) != $volume))) as $others
     | ( $others
-        | map(select(.time > $made and ($is_accepted or (.since | values | seconds) > $made)))
+        | map(select(.time > $made and ($is_accepted or (.since // 0) > $made)))
       ) as $foreign
-    | { $volume, $all, $foreign, $is_accepted,
+    | ([$marks["pulumi-microvm/accepted"] | values | select(endswith("Z")) | seconds] | max)
+      as $declined_until
+    | ([$made, $declined_until, ($all[] | select(.volume == $volume and .ids).since)] | max)
+      as $chosen_at
+    | { $volume, $all, $foreign, $is_accepted, $declined_until,
+        # Those of the volumes that have replaced the present one: clients/k8up/lines.ts.
+        later: ($others | map(select(.ids and .since > $chosen_at and (.since | is_future | not)))),
         earlier: ($others - $foreign),
         # With a second writer, a receipt that names no volume can be of either.
-        own: ($all - $others | map(select(.volume or $foreign == []))),
-        declined_until:
-          ([$marks["pulumi-microvm/accepted"] | values | select(endswith("Z")) | seconds] | max) };'
+        own: ($all - $others | map(select(.volume or $foreign == []))) };'
 
 # Each of these reads a history, with the further fields of judge_claims.
 CLAIM_FAULTS='
+  def newest_own:
+    .own | map(select(.result == "complete" and .ids and (.time | is_future | not))) | last.time;
+  # Of two snapshots in one second, the time does not tell which one a receipt is for.
+  def last_of_latest_volume:
+    map(select(.since and (.ids | length) == 1)) | sort_by([.since, .time])
+    | last.volume as $volume
+    | map(select(.volume == $volume))
+    | (map(select(.result == "complete")) | last) // last;
   def second_writer:
     .declined_until as $declined_until
     | select(.volume)
-    | [.foreign[].time | select(. > $declined_until and (is_future | not))]
-    | max | values
-    | {kind: "writer", cause: "its last backup is of \(shown)"};
+    | (.later != []) as $is_later
+    | ([{newest: (newest_own | values | todate)}] | add) as $own
+    | if $is_later then .later
+      else .foreign | map(select(.time | . > $declined_until and (is_future | not))) end
+    | select(. != [])
+    | (map(select(.ids).time) | max) as $backed_up
+    | { kind: "writer",
+        cause: (if $backed_up then "its last backup is of \($backed_up | shown)"
+                else "its last attempt, of \(map(.time) | max | shown), has made no backup" end) }
+      + ( [ last_of_latest_volume | values
+            | {snapshot: .ids[0], time: (.time | todate), isLater: $is_later}
+            | {lines: ($own + {other: .})} ] | add );
   # K8up parses the annotation with ParseBool of Go, and silently skips a claim with another value.
   def skipped:
     select(.volume and .has_schedule)
@@ -88,8 +112,9 @@ CLAIM_FAULTS='
     | {kind: "unscheduled", cause: "its namespace has no schedule"};
   def without_fresh_backup($hours):
     (.own | map(select(.time | is_future | not))) as $past
-    | ($past | map(select(.result == "complete" and .has_data)) | last.time) as $newest
+    | newest_own as $newest
     | if .has_schedule | not then "its namespace has no schedule"
+      elif ($past | last.result) == "failed" then "its last backup has failed, or was refused"
       elif ($past | last.result // "complete") != "complete" then
         "its last backup could not read all files"
       elif $newest != null then

@@ -2,6 +2,7 @@
 # shellcheck shell=bash
 # Lists or restores the backups of a claim, in a pod with K8up's image and variables.
 #   list NAMESPACE CLAIM      prints two lines of JSON: the snapshots, and their receipts
+#   list NAMESPACE            prints one line of JSON: both, for all claims
 #   restore SNAPSHOT CLAIM    fills /restore/data/CLAIM, and prints one line of JSON with its losses
 set -uo pipefail
 
@@ -19,6 +20,10 @@ fi
 restic() { /usr/local/bin/restic "${options[@]}" "$@"; }
 
 list() {
+  if (($# == 1)); then
+    restic snapshots --json --no-lock --host="$1"
+    return
+  fi
   restic snapshots --json --no-lock --host="$1" --path="/data/$2" &&
     restic snapshots --json --no-lock --host="$1" --tag="receipt=$2"
 }

@@ -31,6 +31,7 @@ const PASSWORD = "tests";
 
 export const NEW_SCHEDULE = newBackupSchedule(parseBackupStore(`s3:${ORIGIN}/${BUCKET}`));
 export const RELEASED_SCHEDULE = readFileSync(join(FIXTURES, "0.10.0", "schedule.yaml"), "utf8");
+const RELEASED_WRAPPER = join(FIXTURES, "without-refusal", "restic-wrapper.sh");
 
 interface Options {
   schedule?: string;
@@ -162,6 +163,27 @@ export class BackupNamespace {
       receipt=$(restic snapshots --json --tag=receipt=${claim} | jq -r '.[0].paths[0]')
       save --time="$time.5" --stdin-filename=/data/${claim}
       save --time="$time" --stdin-filename="$receipt" --tag=receipt=${claim}`);
+  }
+
+  /** Leaves a backup of these files, as a cluster would that has just restored the claim. */
+  async backUpAsLaterCluster(claim: string, files: Record<string, string>) {
+    const present = await this.read(claim);
+    await this.write(claim, files);
+    await this.backUp();
+    await this.write(claim, present);
+    await this.sh(`last=$(restic snapshots --json --tag=receipt=${claim} | jq '.[-1]')
+      time=$(jq -r '.time[:19]' <<<"$last")
+      restic forget "$(jq -r .id <<<"$last")"
+      echo complete | restic backup --host=${this.name} --tag=receipt=${claim} --stdin \\
+        --time="$(tr T ' ' <<<"$time")" \\
+        --stdin-filename="receipt?claim=${claim}&volume=pvc-later&since=$time"'Z&result=complete'`);
+  }
+
+  /** Puts the wrapper of an earlier release in place, which backs up any volume. */
+  useReleasedWrapper() {
+    const path = `/api/v1/namespaces/${this.name}/configmaps/restic-wrapper`;
+    const data = { restic: readFileSync(RELEASED_WRAPPER, "utf8") };
+    return backups.objects.patch(path, { data });
   }
 
   /** `words`: the name of the claim, and options. */

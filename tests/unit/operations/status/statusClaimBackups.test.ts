@@ -1,7 +1,11 @@
 /** What `status` says of the backups of claims, from the objects of K8up. */
 import type { ClaimStatus } from "../../../../clients/apps/claims";
 import { observeClaimBackups } from "../../../../clients/k8up/health";
-import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../../contract/claimBackups";
+import {
+  CLAIM_ACCEPTED,
+  CLAIM_DATA_SINCE,
+  RESTORING_CLAIM,
+} from "../../../../contract/claimBackups";
 import { VOLUMES, clusterWith, volume } from "../../clients/apps/objects";
 import { hoursAgo, run, schedule, snapshot } from "../../clients/k8up/objects";
 import { parseCommandLine } from "../../cli/commandLine";
@@ -26,6 +30,14 @@ const NOT_READY = {
 function withPrune(when: string): object {
   const { spec, ...rest } = { spec: {}, ...schedule("shop") };
   return { ...rest, spec: { ...spec, prune: { schedule: when } } };
+}
+
+/** A snapshot with its receipt. The present volume has the name `data`. */
+function backupOf(name: string, hours: number, sinceHours: number): object[] {
+  const date = hoursAgo(hours);
+  const receipt = `/receipt?claim=data&volume=${name}&since=${hoursAgo(sinceHours)}&result=complete`;
+  const id = String(hours).padEnd(64, "f");
+  return [snapshot(hours, { date, id }), snapshot(hours, { date, paths: [receipt] })];
 }
 
 interface Case {
@@ -127,6 +139,29 @@ test.each<[string, Case, RegExp]>([
     "an annotation that K8up cannot parse",
     { annotations: { "k8up.io/backup": "yes" } },
     /shop\/data gets no backups[^]*"yes"[^]*"true"/,
+  ],
+  [
+    "an old backup, and a fresh one of a declined second writer",
+    {
+      volumeHours: 100,
+      snapshots: [...backupOf("data", 60, 100), ...backupOf("pvc-old", 3, 900)],
+      annotations: { [CLAIM_DATA_SINCE]: hoursAgo(100), [CLAIM_ACCEPTED]: hoursAgo(2) },
+    },
+    /no copy +2d ago\n[^]*\nfault The backup of shop\/data is overdue/,
+  ],
+  [
+    "a later line",
+    { snapshots: [...backupOf("data", 60, 1001), ...backupOf("pvc-new", 3, 50)] },
+    /stale data[^]*\(earlier\): last .*\n.*\(later\): last [^]*--snapshot 3f{7}\n.*\n.*accept shop\/data\n(?![^]*overdue)/,
+  ],
+  [
+    "an earlier line",
+    {
+      volumeHours: 100,
+      snapshots: [...backupOf("data", 5, 101), ...backupOf("pvc-old", 3, 900)],
+      annotations: { [CLAIM_DATA_SINCE]: hoursAgo(100) },
+    },
+    /\(later\): last .*\n.*\(earlier\): last [^]*accept shop\/data\n.*\n.*--snapshot 3f{7}\n/,
   ],
   ["an old backup", { snapshots: [snapshot(31)] }, /shop\/data is overdue/],
   [
