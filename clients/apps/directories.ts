@@ -10,6 +10,7 @@ import type { HostClient } from "../host/host";
 import type { Call } from "../host/operation";
 import { splitScriptRows } from "../host/rows";
 import { formatSnapshotTime } from "../k8up/history";
+import { isProvisionedName } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { localVolumeNode } from "./localData";
 
@@ -41,9 +42,6 @@ export interface VolumeDirectory {
   /** NAMESPACE/NAME of a pod that has used it, while the kubelet remembers that. */
   pod?: string;
 }
-
-export const isProvisionedName = (name: string): boolean =>
-  /^pvc-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name);
 
 const encodePath = (path: string): string => Buffer.from(path).toString("base64");
 const isWithin = (path: string, top: string): boolean =>

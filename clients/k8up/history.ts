@@ -16,6 +16,7 @@
  */
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
 import { plural } from "../../contract/plural";
+import { isProvisionedName } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { isSnapshotIncomplete } from "./receipts";
 import type { ClaimSnapshot } from "./receipts";
@@ -83,7 +84,7 @@ export function divideClaimHistory(
     if (id === annotations[RESTORED_SNAPSHOT]) return true;
     if (receipt?.volume !== undefined && receipt.volume !== name) return false;
     // A provisioned volume has a UID in its name. Another cluster can have had any other name too.
-    if (receipt?.volume?.startsWith("pvc-")) return true;
+    if (isProvisionedName(receipt?.volume ?? "")) return true;
     // With a second writer, a snapshot that names no volume can be of either.
     if (receipt?.volume === undefined && foreign.length > 0) return false;
     return Date.parse(time) >= since;

@@ -141,6 +141,10 @@ export const patchObject = (objects: ObjectApi, path: string, body: object): Pro
 
 export const pvApiPath = ({ metadata }: PersistentVolume): string => `${PV_API}/${metadata.name}`;
 
+/** A provisioner names a volume by the UID of its claim, so no other volume has had that name. */
+export const isProvisionedName = (name: string): boolean =>
+  /^pvc-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name);
+
 export const hasRetainPolicy = ({ spec }: PersistentVolume): boolean =>
   spec.persistentVolumeReclaimPolicy === "Retain";
 

@@ -6,13 +6,13 @@ import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll, within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
-import { isProvisionedName } from "../../../clients/apps/directories";
 import type { VolumeDirectory } from "../../../clients/apps/directories";
 import { localVolumeNode } from "../../../clients/apps/localData";
 import { ifNotFound } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
+  isProvisionedName,
   FORMER_RECLAIM_LABEL,
   PV_API,
   getPersistentVolume,

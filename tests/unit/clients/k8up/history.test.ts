@@ -15,12 +15,13 @@ import { VOLUMES, clusterWith } from "../apps/objects";
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;
 /** A snapshot without a receipt. */
 const bare = (number: number): ClaimSnapshot => ({ id: `day ${number}`, time: day(number) });
-const on = (number: number, volume = "now", more = {}): ClaimSnapshot => ({
+const NOW = "5f0c1a2b-3c4d-4e5f-8a6b-7c8d9e0f1a2b";
+const on = (number: number, volume = NOW, more = {}): ClaimSnapshot => ({
   ...bare(number),
   receipt: { claim: "data", result: "complete", volume: `pvc-${volume}`, since: day(2), ...more },
 });
 const made = (number: number, annotations = {}): object => ({
-  name: "pvc-now",
+  name: `pvc-${NOW}`,
   creationTimestamp: day(number),
   annotations,
 });
@@ -50,13 +51,20 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
     "day 1",
   ],
   [
+    "a hand-made volume named pvc-data",
+    [on(1, "data")],
+    { ...made(3), name: "pvc-data" },
+    false,
+    "day 1",
+  ],
+  [
     "another time zone",
     [on(1, "a"), { ...bare(2), time: "2027-01-02T23:00:00.5-05:00" }],
     made(3),
     false,
     "day 1",
   ],
-  ["a dying disk", [on(2), on(3, "now", { result: "incomplete" })], made(1), true, "unreadable"],
+  ["a dying disk", [on(2), on(3, NOW, { result: "incomplete" })], made(1), true, "unreadable"],
   ["a healthy volume", [on(2)], made(1), false, "no loss"],
   ["two lost volumes", [on(1, "a"), on(3)], made(2), true, "both have backups"],
   ["an empty cluster in between", [on(1, "a"), on(2, "b")], made(4), false, "without a restore"],
