@@ -5,6 +5,7 @@ import { within } from "../base/wait";
 import { isOnRbd, locateClaims } from "../clients/apps/claims";
 import type { ClaimStatus } from "../clients/apps/claims";
 import type { VolumeDirectory } from "../clients/apps/directories";
+import { withLikelyClaims } from "../clients/apps/directoryOwners";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../clients/apps/localData";
 import type { VolumeData, WorkerDisks } from "../clients/apps/localData";
 import {
@@ -177,10 +178,12 @@ export async function withStrayDirectories(
   context: ReadContext,
   apps: AppsStatus,
 ): Promise<AppsStatus> {
-  const search = await takeReading(
-    "the claims",
-    findStrayDirectories(within(context, ANSWER_SECONDS), "quick"),
-  );
+  const call = within(context, ANSWER_SECONDS);
+  const found = findStrayDirectories(call, "quick").then(async ({ directories, unread }) => {
+    const objects = call.pool.cluster().objects(call);
+    return { directories: await withLikelyClaims(objects, directories), unread };
+  });
+  const search = await takeReading("the claims", found);
   if (!search.isRead) return { ...apps, strayDirectories: search };
   const { members } = context.pool.cluster().config;
   const gaps = search.value.unread

@@ -4,6 +4,7 @@
  */
 import { posix } from "node:path";
 import { printable } from "../../base/printable";
+import { shellWord } from "../../base/shell";
 import { ownCommand } from "../../contract/commands";
 import { formatRoundedSize } from "../../contract/sizes";
 import type { HostClient } from "../host/host";
@@ -41,6 +42,8 @@ export interface VolumeDirectory {
   lastWrite?: string;
   /** NAMESPACE/NAME of a pod that has used it, while the kubelet remembers that. */
   pod?: string;
+  /** The PVCs that it may belong to, as NAMESPACE/NAME. Absent if nobody has looked for them. */
+  likelyClaims?: string[];
 }
 
 const encodePath = (path: string): string => Buffer.from(path).toString("base64");
@@ -113,13 +116,31 @@ export function describeDirectory(directory: VolumeDirectory): string {
   return printable(`${vm}: ${path}, ${content}${pod ? `, used by the pod ${pod}` : ""}`);
 }
 
-/** The commands for directories without a volume. For a single one, they have its name. */
+/** More guesses would not help the user to choose. */
+const MAX_LIKELY_CLAIMS = 5;
+
+/** `ssh` hands its words to the shell of the guest, so the path is quoted twice. */
+export const adviseToSeeFiles = ({ vm, path }: VolumeDirectory): string =>
+  `To see the files: ${ownCommand(`ssh ${vm} ls -l ${shellWord(shellWord(path))}`)}`;
+
+/** A complete command for each PVC that may own the directory. */
+export const adviseToReattach = (volume: string, claims: readonly string[]): string[] =>
+  claims.map(
+    (claim) => `If they belong to ${claim}: ${ownCommand(`reattach ${volume} --claim ${claim}`)}`,
+  );
+
+/** The commands for directories without a volume. Of several, each has a heading. */
 export function adviseOnDirectories(directories: readonly VolumeDirectory[]): string[] {
-  const [first, second] = directories;
-  const { vm, volume } = first && !second ? first : { vm: "VM", volume: "pvc-ID" };
-  return [
-    `To see the files: ${ownCommand(`ssh ${vm} ls -l PATH`)}`,
-    `To give them to a claim: ${ownCommand(`reattach ${volume} --claim NAMESPACE/NAME`)}`,
-    `To erase them: ${ownCommand(`purge ${volume}`)}`,
-  ];
+  return directories.flatMap((directory) => {
+    const { vm, volume, likelyClaims = [] } = directory;
+    const isKnown = likelyClaims.length > 0 && likelyClaims.length <= MAX_LIKELY_CLAIMS;
+    const unknown = `Their PVC is not known. To name one, see: ${ownCommand("reattach --help")}`;
+    const commands = [
+      adviseToSeeFiles(directory),
+      ...(isKnown ? adviseToReattach(volume, likelyClaims) : [unknown]),
+      `To erase them: ${ownCommand(`purge ${volume}`)}`,
+    ];
+    if (directories.length === 1) return commands;
+    return [`${volume} on ${vm}:`, ...commands.map((line) => `  ${line}`)];
+  });
 }

@@ -38,6 +38,8 @@ export interface ClaimFacts {
   unreadVms: readonly string[];
   /** The claims that the GitOps tree states. */
   stated: readonly string[];
+  /** The HelmReleases of the tree, each with the namespace that it installs into. Only for texts. */
+  releases?: readonly { namespace: string; name: string }[];
   /** By claim, the oldest first. */
   snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
   /** The namespaces whose backups were opened, and those whose could not be. */

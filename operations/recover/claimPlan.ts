@@ -244,14 +244,15 @@ function listOtherSnapshots({ volumes, ends, facts }: ClaimCase, fate: ClaimFate
   if (fate.action === "deleted") return [];
   const since = ends[0]?.since ?? 0;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
-  const isSource = ({ snapshots }: ClaimVolume): boolean =>
-    fate.action === "restore" && snapshots.at(-1)?.id === ends[0]?.bound?.restoredFrom;
+  const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
   const isLeftBehind = (one: ClaimVolume): boolean =>
-    one.since < since && one.bound === undefined && !hasBackupAfter(one, since);
+    one.since < since &&
+    !hasBackupAfter(one, since) &&
+    (continuesChoice || (survives && one.bound === undefined));
   const snapshots = volumes
     .filter((one) => !hasSurvived(one) && mayHaveData(one))
     .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))
-    .filter((one) => !(isLeftBehind(one) && (survives || isSource(one))))
+    .filter((one) => !isLeftBehind(one))
     .flatMap((one) => [lastCompleteSnapshot(one) ?? [], one.snapshots.slice(-1)].flat());
   return [...new Set(snapshots)].filter(
     ({ id }) => fate.action !== "restore" || id !== fate.snapshot,

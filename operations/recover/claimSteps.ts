@@ -1,5 +1,8 @@
 /** The steps of a recovery that give the claims their data. steps.ts has their order. */
 import { ProviderError } from "../../base/errors";
+import { adviseOnDirectories, describeDirectory } from "../../clients/apps/directories";
+import type { VolumeDirectory } from "../../clients/apps/directories";
+import { withLikelyClaims } from "../../clients/apps/directoryOwners";
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
@@ -7,7 +10,6 @@ import { errorText } from "../../contract/errors";
 import { list, plural } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { findStrayDirectories } from "../../observation/directories";
-import type { DiskSearch } from "../../observation/directories";
 import type { RestoreLosses } from "../backups/claims/restic";
 import { withClaimWork } from "../backups/claims/work";
 import { findGiteaDirectory } from "../stack/giteaClaim";
@@ -15,13 +17,15 @@ import { withSiteHosts } from "../stack/siteHosts";
 import { asFault, asWarning } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { CliError, EXIT } from "../terminal/errors";
-import { describeClaimFate, describeOtherData, describeStrayDirectories } from "./claimText";
+import { describeClaimFate, describeOtherData } from "./claimText";
 import { recoverClaims } from "./cluster/claims";
 import { surveyVolumes } from "./cluster/volumes";
 import { CONTINUE_RECOVERY } from "./runs";
 import type { Recovery } from "./runs";
 
 const POD_START_MS = 600_000;
+const STRAYS =
+  "These directories stay on their disks without a volume. They may have an app's newest data:";
 
 /** The claims that lack their data, and what the user can do about it. */
 interface MissingData {
@@ -71,10 +75,7 @@ function refuseDamagedBackup(name: PvcName, { lost, cause }: RestoreLosses): nev
   );
 }
 
-/**
- * Adds to the failed claims those that the plan has left to the user, or could not see. A disk that
- * is not read may lack data or have newer data, so it is a finding too.
- */
+/** Adds to the failed claims those that the plan has left to the user, or could not see. */
 export async function findDataStillMissing(
   recovery: Recovery,
   failed: MissingData,
@@ -96,7 +97,6 @@ export async function findDataStillMissing(
         const remedy = `For a plan: ${ownCommand("recover")}`;
         return asFault("data", `data of ${claim}`, `The data of ${claim} is lost too.`, remedy);
       }),
-      ...judgeDisks(await findStrayDirectories(context, "whole"), recovery),
     ];
     return { claims: [...known, ...further], findings };
   });
@@ -109,22 +109,41 @@ async function listClaimsWithoutData(context: Context): Promise<string[]> {
   return volumes.filter(({ data }) => data === "gone").map(({ claim }) => claim);
 }
 
-/** Leaves out the former directory of Gitea: `up` has filled a new volume for it. */
-function judgeDisks(
-  { directories, unread }: DiskSearch,
-  { model, plan }: Recovery,
-): StackFinding[] {
-  const ofGitea = findGiteaDirectory(model, plan.facts.directories);
-  const strays = directories.filter(
-    ({ volume, isEmpty }) => !isEmpty && volume !== ofGitea?.volume,
-  );
-  const [what, ...more] = describeStrayDirectories(strays).map((line) => line.trim());
-  return [
-    ...(what ? [asWarning("data", "directories without a volume", what, ...more)] : []),
-    ...unread.map(({ vm, failure = `${vm} does not answer over SSH` }) => {
+/**
+ * Names each directory that no PVC has got, with its commands. Call it when the apps have made their
+ * PVCs. A disk that is not read may lack data or have newer data, so it is a finding too.
+ */
+export async function findDataLeftOnDisks(recovery: Recovery): Promise<StackFinding[]> {
+  if (recovery.model.cluster === undefined) return [];
+  return withSiteHosts(recovery, async (context) => {
+    const { directories, unread } = await findStrayDirectories(context, "whole");
+    const findings = unread.map(({ vm, failure = `${vm} does not answer over SSH` }) => {
       const part = `the disks of ${vm}`;
       const remedy = `They may have an app's newest data. To search again: ${ownCommand("status")}`;
       return asFault("read", part, `Not read: ${part}\n${failure}`, remedy);
-    }),
-  ];
+    });
+    const strays = selectAppDirectories(directories, recovery);
+    if (strays.length === 0) return findings;
+    const objects = context.pool.cluster().objects(context);
+    const advice = adviseOnDirectories(await withLikelyClaims(objects, strays));
+    const what = [STRAYS, ...strays.map(describeDirectory)].join("\n");
+    return [asWarning("data", "directories without a volume", what, ...advice), ...findings];
+  });
+}
+
+/**
+ * Takes each pod from the plan, because the kubelet has forgotten it by now. Leaves out the former
+ * directory of Gitea: `up` has filled a new volume for it.
+ */
+function selectAppDirectories(
+  directories: readonly VolumeDirectory[],
+  { model, plan }: Recovery,
+): VolumeDirectory[] {
+  const ofGitea = findGiteaDirectory(model, plan.facts.directories);
+  return directories
+    .filter(({ volume, isEmpty }) => !isEmpty && volume !== ofGitea?.volume)
+    .map((directory) => {
+      const pod = plan.facts.directories.find(({ volume }) => volume === directory.volume)?.pod;
+      return pod === undefined ? directory : { ...directory, pod };
+    });
 }

@@ -1,9 +1,12 @@
 /** The claims and the directories in the plan of a recovery, and in its result. Pure. */
-import { adviseOnDirectories, describeDirectory } from "../../clients/apps/directories";
+import { printable } from "../../base/printable";
+import {
+  adviseToReattach,
+  adviseToSeeFiles,
+  describeDirectory,
+} from "../../clients/apps/directories";
 import type { VolumeDirectory } from "../../clients/apps/directories";
 import { formatSnapshotTime } from "../../clients/k8up/history";
-import { isSnapshotIncomplete } from "../../clients/k8up/receipts";
-import type { ClaimSnapshot } from "../../clients/k8up/receipts";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import type { ClaimDoubt, ClaimFacts, PlannedClaim } from "./claimFacts";
@@ -20,7 +23,7 @@ const DOUBTS: Record<ClaimDoubt, string> = {
   "Ceph lost": "Ceph must be repaired first",
 };
 
-const IF_STILL_USED = "if a chart or an app still has it";
+const IF_STILL_USED = "if an app still has it";
 
 export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): string {
   switch (planned.action) {
@@ -49,61 +52,145 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
   }
 }
 
-/** A backup can have a claim that a later commit has deleted. */
-const isCertain = ({ claim }: PlannedClaim, { cluster, volumes, stated }: ClaimFacts): boolean =>
-  stated.includes(claim) ||
-  (cluster.state === "running" && volumes.some((one) => one.claim === claim));
+/** Backups alone can tell of a PVC that a later commit has deleted. A chart's PVCs are not known. */
+const isCertain = ({ claim }: PlannedClaim, facts: ClaimFacts): boolean =>
+  facts.stated.includes(claim) ||
+  facts.volumes.some((one) => one.claim === claim) ||
+  (facts.releases ?? []).some(({ namespace }) => claim.startsWith(`${namespace}/`));
 
-/** Names the data that the claim does not get, each with the command that gives it to the claim. */
-export function describeOtherData(planned: PlannedClaim): string[] {
-  const { claim, other } = planned;
-  const lines = [
-    ...other.directories.flatMap(({ volume, vm, isOwn }) => [
-      isOwn ? `another of its volumes, on ${vm}:` : `a directory on ${vm}, if it is of this claim:`,
-      `  ${ownCommand(`reattach ${volume} --claim ${claim}`)}`,
-    ]),
-    ...other.snapshots.flatMap((one) => [
-      `the backup of ${formatSnapshotTime(one.time)}${whyPassedOver(one, planned)}:`,
-      `  ${ownCommand(`claims restore ${claim} --snapshot ${one.id.slice(0, 8)}`)}`,
-    ]),
-  ];
-  if (lines.length === 0) return [];
-  if (other.snapshots.length > 0) {
-    lines.push("all its backups, with their volumes:", `  ${ownCommand(`claims list ${claim}`)}`);
+/** The directories with files that no PVC gets, and that the cluster does not list as released. */
+function listStrayDirectories(
+  claims: readonly PlannedClaim[],
+  facts: ClaimFacts,
+): VolumeDirectory[] {
+  // The cluster may know each of them.
+  if (facts.cluster.state === "not read") return [];
+  const adopted = claims.map((one) => one.action === "adopt" && one.volume);
+  return facts.directories.filter(
+    ({ volume, releasedFrom, isEmpty }) =>
+      !isEmpty && releasedFrom === undefined && !adopted.includes(volume),
+  );
+}
+
+/** The PVCs of the plan that may own a directory. A StatefulSet names its PVCs after the pod. */
+function listPossibleOwners(directory: VolumeDirectory, claims: readonly PlannedClaim[]): string[] {
+  const owners = claims
+    .filter(({ other }) => other.directories.some(({ volume }) => volume === directory.volume))
+    .map(({ claim }) => claim);
+  const pod = directory.pod?.split("/")[1] ?? "";
+  const ofPod = owners.filter((claim) => /-\d+$/.test(pod) && claim.endsWith(`-${pod}`));
+  return ofPod.length > 0 ? ofPod : owners;
+}
+
+/** Charts name their pods and PVCs after the release. */
+function findRelease({ pod = "" }: VolumeDirectory, facts: ClaimFacts): string | undefined {
+  const [podNamespace, podName = ""] = pod.split("/");
+  return (facts.releases ?? [])
+    .filter(({ namespace, name }) => namespace === podNamespace && podName.includes(name))
+    .map(({ name }) => name)
+    .sort((a, b) => b.length - a.length)[0];
+}
+
+/** Whether the PVC of the directory has no row, because only a chart or an operator names it. */
+function isOfUnknownClaim(
+  directory: VolumeDirectory,
+  claims: readonly PlannedClaim[],
+  facts: ClaimFacts,
+): boolean {
+  const isTied = claims.some(({ other }) =>
+    other.directories.some(({ volume, isOwn }) => isOwn && volume === directory.volume),
+  );
+  const release = findRelease(directory, facts) ?? "";
+  const names = listPossibleOwners(directory, claims).map((claim) => claim.split("/")[1] ?? "");
+  return !isTied && !names.some((name) => name.includes(release));
+}
+
+/** The rows of the plan for the PVCs of which only a directory is known. */
+export function describeUnknownClaims(
+  claims: readonly PlannedClaim[],
+  facts: ClaimFacts,
+): [subject: string, fate: string][] {
+  return listStrayDirectories(claims, facts)
+    .filter((directory) => isOfUnknownClaim(directory, claims, facts))
+    .map((directory) => {
+      const { pod, vm } = directory;
+      if (pod === undefined) return ["an unknown PVC", `does not get its data on ${vm}; see below`];
+      const [namespace = "", name = ""] = printable(pod).split("/");
+      const release = findRelease(directory, facts);
+      return [
+        release === undefined ? `a PVC in ${namespace}` : `a PVC of ${namespace}/${release}`,
+        `starts empty; the data of the pod ${name} stays on ${vm}`,
+      ];
+    });
+}
+
+/** One line for the backups that the PVC does not get. */
+function offerBackups({ claim, action, other }: PlannedClaim): string[] {
+  if (action === "deleted") {
+    return [`${claim}, if an app still has it: ${ownCommand(`claims restore ${claim}`)}`];
   }
-  return [`After the recovery, ${claim} can get other data:`, ...lines.map((one) => `  ${one}`)];
+  const newest = other.snapshots
+    .map(({ time }) => time)
+    .sort((a, b) => Date.parse(b) - Date.parse(a))[0];
+  if (newest === undefined) return [];
+  const backups = `${action === "undecided" ? "backups" : "other backups"} up to ${formatSnapshotTime(newest)}`;
+  return [`${claim} has ${backups}: ${ownCommand(`claims list ${claim}`)}`];
 }
 
-function whyPassedOver(snapshot: ClaimSnapshot, { action }: PlannedClaim): string {
-  if (isSnapshotIncomplete(snapshot)) return ", which lacks files";
-  return action === "undecided" ? "" : ", which is of another volume or cluster";
-}
+/** One line for each volume or directory that the PVC does not get, except the `listed` ones. */
+const offerVolumes = ({ claim, other }: PlannedClaim, listed: readonly string[]): string[] =>
+  other.directories
+    .filter(({ volume }) => !listed.includes(volume))
+    .map(({ volume, vm, isOwn }) => {
+      const what = isOwn ? "has another volume" : "may have a directory";
+      return `${claim} ${what} on ${vm}: ${ownCommand(`reattach ${volume} --claim ${claim}`)}`;
+    });
 
-export function describeStrayDirectories(directories: readonly VolumeDirectory[]): string[] {
-  if (directories.length === 0) return [];
-  const lines = [...directories.map(describeDirectory), ...adviseOnDirectories(directories)];
-  return [
-    "These directories stay on their disks without a volume. They may have an app's newest data:",
-    ...lines.map((one) => `  ${one}`),
+/** Names the data that the PVC does not get, each with its command. */
+export const describeOtherData = (
+  planned: PlannedClaim,
+  listed: readonly string[] = [],
+): string[] => [...offerVolumes(planned, listed), ...offerBackups(planned)];
+
+function describeStrayDirectory(
+  directory: VolumeDirectory,
+  claims: readonly PlannedClaim[],
+  facts: ClaimFacts,
+): string[] {
+  const advice = [
+    adviseToSeeFiles(directory),
+    ...adviseToReattach(directory.volume, listPossibleOwners(directory, claims)),
   ];
+  if (isOfUnknownClaim(directory, claims, facts)) {
+    advice.push("When their PVC exists, the recovery ends with the command to reattach them.");
+  }
+  return [describeDirectory(directory), ...indent(advice)];
 }
+
+const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${line}`);
+
+const underHeading = (heading: string, lines: readonly string[]): string[] =>
+  lines.length === 0 ? [] : [heading, ...indent(lines)];
 
 /** The lines below the table of the plan. */
 export function describeUnusedData(claims: readonly PlannedClaim[], facts: ClaimFacts): string[] {
-  const lines = claims.flatMap(describeOtherData);
-  if (claims.some(({ action }) => action === "deleted")) {
-    const restore = ownCommand("claims restore NAMESPACE/NAME");
-    lines.push(`If an app has a claim that seems deleted, run afterwards: ${restore}`);
-  }
+  const strays = listStrayDirectories(claims, facts);
+  const listed = strays.map(({ volume }) => volume);
+  const lines = [
+    ...underHeading(
+      "After the recovery, you can choose other data:",
+      claims.flatMap((one) => describeOtherData(one, listed)),
+    ),
+    ...underHeading(
+      "These directories may have an app's newest data. They stay, to be reattached afterwards:",
+      strays.flatMap((one) => describeStrayDirectory(one, claims, facts)),
+    ),
+  ];
   if (facts.unreadVms.length > 0) {
     lines.push(`The disks of ${list(facts.unreadVms)} were not read, and may have further data.`);
   }
   if (facts.cluster.state === "not read") {
-    return [...lines, "Only the running cluster can tell whether further claims are lost."];
+    lines.push("Only the running cluster can tell whether further claims are lost.");
   }
-  const adopted = claims.map((one) => one.action === "adopt" && one.volume);
-  const strays = facts.directories.filter(
-    ({ volume, releasedFrom }) => releasedFrom === undefined && !adopted.includes(volume),
-  );
-  return [...lines, ...describeStrayDirectories(strays)];
+  return lines;
 }

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { listBackupSchedules } from "../../clients/k8up/objects";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { isHelmRelease } from "../../gitops/releases/release";
 import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
 import { searchMemberDisks } from "../../observation/directories";
@@ -44,6 +45,7 @@ export async function observeClaimFacts(
     recovery,
     ...(await observeDisks(context, known, lostVms)),
     stated: await listStatedClaims(search.objects),
+    releases: await listReleases(search.objects),
     ...stores,
     unopened: [...stores.unopened, ...unlisted],
   };
@@ -65,6 +67,21 @@ async function observeDisks(
     directories: directories.map((one) => ({ ...one, releasedFrom: formerClaims.get(one.volume) })),
     unreadVms: unread.map(({ vm }) => vm).filter((vm) => !lostVms.includes(vm)),
   };
+}
+
+const helmRelease = z.object({
+  targetNamespace: z.string().optional(),
+  releaseName: z.string().optional(),
+});
+
+export function listReleases(
+  objects: readonly TreeObject[],
+): Promise<NonNullable<ClaimFacts["releases"]>> {
+  const releases = objects.filter(isHelmRelease).map(async ({ namespace, name, read }) => {
+    const spec = helmRelease.safeParse((await read()).object["spec"]).data;
+    return { namespace: spec?.targetNamespace ?? namespace, name: spec?.releaseName ?? name };
+  });
+  return Promise.all(releases);
 }
 
 const statefulSet = z.object({

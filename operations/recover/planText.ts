@@ -2,7 +2,7 @@
 import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
-import { describeClaimFate, describeUnusedData } from "./claimText";
+import { describeClaimFate, describeUnknownClaims, describeUnusedData } from "./claimText";
 import { listPlacedVms } from "./losses";
 import type { RecoveryPlan } from "./plan";
 import { describeJudgedVms } from "./vmText";
@@ -25,6 +25,7 @@ export function formatRecoveryPlan(plan: RecoveryPlan): string {
     ...vmRows(plan),
     ...clusterRows(plan),
     ...plan.claims.map((one): Row => [one.claim, describeClaimFate(one, plan.facts)]),
+    ...describeUnknownClaims(plan.claims, plan.facts),
   ];
   const width = Math.min(24, Math.max(...rows.map(([subject]) => subject.length)));
   return [
@@ -88,9 +89,13 @@ function closingLines(plan: RecoveryPlan): string[] {
   const lines = [...describeUnusedData(claims, facts), ...remarks];
   if (losses.isClusterLost && backup === undefined) lines.push(NEW_CLUSTER_COSTS);
   if (isCephLost && (backup !== undefined || !losses.isClusterLost)) {
+    lines.push("Ceph has lost all its disks, and Rook does not create it again by itself.");
+  }
+  if (isCephLost && backup !== undefined) {
+    const command = ownCommand("recover --new-cluster");
     lines.push(
-      "Ceph has lost all its disks, and Rook does not create it again by itself." +
-        (backup ? ` A new cluster gets a new Ceph: ${ownCommand("recover --new-cluster")}` : ""),
+      NEW_CLUSTER_COSTS,
+      `If you accept that, get a new cluster and a new Ceph: ${command}`,
     );
   }
   return lines;

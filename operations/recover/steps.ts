@@ -16,7 +16,7 @@ import { asFault } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { isClaimStep } from "./claimFacts";
 import type { ClaimFate } from "./claimFacts";
-import { findDataStillMissing, giveClaimsTheirData } from "./claimSteps";
+import { findDataLeftOnDisks, findDataStillMissing, giveClaimsTheirData } from "./claimSteps";
 import {
   clearLostMembers,
   removeLossesFromState,
@@ -59,11 +59,15 @@ export async function carryOutRecovery(
   const failed = await giveClaimsTheirData(recovery);
   const missing = await findDataStillMissing(recovery, failed);
   const areAppsReady = missing.claims.length === 0 && (await awaitApps(recovery));
+  const onDisks = await findDataLeftOnDisks(recovery);
   const withoutBackup = await backUpAgain(recovery, missing.claims);
   const unsettled = await deployUntilSettled(recovery);
   await recordEnd(recovery);
 
-  return { failures: [...missing.findings, ...withoutBackup, ...unsettled], areAppsReady };
+  return {
+    failures: [...missing.findings, ...onDisks, ...withoutBackup, ...unsettled],
+    areAppsReady,
+  };
 }
 
 function buildRecord({ survey, losses, claims, record, facts }: RecoveryPlan): RecoveryRecord {

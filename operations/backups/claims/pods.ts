@@ -102,3 +102,11 @@ export async function explainResticPod(objects: KubeRestClient, pod: KubeObject)
   if (isConditionTrue(pod, "Ready")) return "";
   return mainCauseOfPod(pod, await listWarningEvents(objects, pod.metadata.namespace));
 }
+
+/** The scheduler reports each attempt as a failure until a new volume is bound. */
+const AWAITS_VOLUME =
+  /(Unschedulable|FailedScheduling|SchedulerError): .*(VolumeBinding|PersistentVolumeClaim|persistent volumes to bind)/i;
+
+/** A cause of `explainResticPod` as a line of progress. An error keeps the scheduler's words. */
+export const describeResticWait = (cause: string): string =>
+  AWAITS_VOLUME.test(cause) ? "waiting for the volume" : cause;

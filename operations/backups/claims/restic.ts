@@ -20,7 +20,13 @@ import { ownCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import { placeOnAnyNode } from "./placement";
 import type { ResticPlacement } from "./placement";
-import { explainResticPod, hasPodEnded, listK8upPods, readPodProgress } from "./pods";
+import {
+  describeResticWait,
+  explainResticPod,
+  hasPodEnded,
+  listK8upPods,
+  readPodProgress,
+} from "./pods";
 import type { ClaimWork } from "./pods";
 import { buildResticPod } from "./settings";
 import type { ResticAccess, ResticPod } from "./settings";
@@ -250,7 +256,7 @@ function awaitEnd(work: ClaimWork, started: KubeObject, doing: string): Promise<
       if (isPending && waitedMs() > podStartMs) throw await timedOut(pod);
       // restic tries an unreachable store for 15 minutes. Show the cause meanwhile.
       const cause = count % 30 === 0 ? await explainResticPod(objects, pod) : "";
-      if (cause !== "") call.status(`${doing}: ${cause}`);
+      if (cause !== "") call.status(`${doing}: ${describeResticWait(cause)}`);
       return new PollAgain(() => timedOut(pod));
     },
   );

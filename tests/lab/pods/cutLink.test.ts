@@ -67,7 +67,7 @@ soakDescribe("a cut link", () => {
     expect(text).toMatch(/cancelled before its end\n.*recover/);
     expect(text).not.toContain("Repair the objects");
     expect(stdout).toMatch(/shop\/notes +is not restored: a directory without a volume/);
-    const [directories = ""] = /^After the recovery[^]*?To erase.*\n/m.exec(stdout) ?? [];
+    const [directories = ""] = /^These directories[^]*?--claim .*\n/m.exec(stdout) ?? [];
     expectScreen("docs/recovery.md", "recover-directory", directories);
     const status = (await program("status")).stdout;
     expect(status.match(/pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
@@ -144,7 +144,7 @@ soakDescribe("a cut link", () => {
     await site.set({ "hypervisors.hv1.forget": true, ...vms });
     const text = await resultOf(...RECOVER);
     expect(text).toContain("Passed over: newer backups of a cluster that a restore had replaced");
-    expect(text).toMatch(/claims restore shop\/data --snapshot \w{8}/);
+    expect(text).toMatch(/shop\/data has other backups[^]*claims list shop\/data/);
     expect(await callApp(SHOP)).toBe("apples figs");
     expect(await inNotes("cat /data/text")).toBe("only copy");
     await expectNoChanges();

@@ -192,7 +192,11 @@ test("a claim starts empty only if each disk was read, and has nothing of it", (
 
 test("a claim that Git may have deleted gets no promise", () => {
   expect(textOf({})).toMatch(/^from the backup/);
-  expect(textOf({ stated: [] })).toContain("if a chart or an app still has it");
+  expect(textOf({ stated: [] })).toMatch(/^from the backup/);
+  const onlyInBackups = { stated: [], volumes: [] };
+  expect(textOf(onlyInBackups)).toContain("if an app still has it");
+  const releases = [{ namespace: "shop", name: "db" }];
+  expect(textOf({ ...onlyInBackups, releases })).toMatch(/^from the backup/);
 });
 
 test.each([

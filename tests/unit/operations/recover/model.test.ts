@@ -26,7 +26,7 @@ const present: Decision = {
         const text = withoutCommandMarks(describeUnusedData(claims, facts).join("\n"));
         if (id.startsWith("pvc-")) return RegExp(`reattach ${id} |/${id},[^]*reattach`).test(text);
         if (fate(claim).includes("its backups stay")) return text.includes("claims restore");
-        return text.includes(`claims restore ${claim} --snapshot ${id}`);
+        return text.includes(`claims list ${claim}`);
       },
     };
   },

@@ -1,6 +1,6 @@
 /** A recovery is green only if each disk was read, and each PVC has what its plan has said. */
 import { findStrayDirectories } from "../../../../observation/directories";
-import { findDataStillMissing } from "../../../../operations/recover/claimSteps";
+import { findDataLeftOnDisks } from "../../../../operations/recover/claimSteps";
 import { describeRecoveryEnding } from "../../../../operations/recover/result";
 import { VOLUMES } from "../../clients/apps/objects";
 import { CLAIMS, claimOn, healthySite, volumeNamed } from "../ending/site";
@@ -31,7 +31,7 @@ async function recover(
   };
   jest.mocked(findStrayDirectories).mockResolvedValue({ directories: [], unread });
   const recovery = { model: { cluster: {} }, plan };
-  const { findings } = await findDataStillMissing(recovery, { claims: [], findings: [] });
+  const findings = await findDataLeftOnDisks(recovery);
   const ending = describeRecoveryEnding("lab", plan, { failures: findings, areAppsReady: true });
   const site = healthySite();
   return site.around(() => change(site), ending);

@@ -174,7 +174,13 @@ const HARMS: Record<string, Harm> = {
     severity: "warning",
     needsNone: IN_API,
     add: ({ apps }) => {
-      const found = { vm: "kw1", path: "/var/pvc-1", sizeKiB: 2048, lastWrite: "2027-01-01" };
+      const found = {
+        vm: "kw1",
+        volume: "pvc-1",
+        path: "/var/pvc-1",
+        sizeKiB: 2048,
+        lastWrite: "2027-01-01",
+      };
       set(apps, { strayDirectories: asRead([found]) });
     },
   },

@@ -1,0 +1,49 @@
+/** Nobody reviews the runs of Pulumi in a recovery, so none may delete what its plan did not list. */
+import { makePreviewReport } from "../../../../operations/deploy/preview";
+import { runPlan } from "../../../../operations/deploy/up";
+import { runRecoveryUp } from "../../../../operations/recover/runs";
+import { EXIT } from "../../../../operations/terminal/errors";
+
+jest.mock("../../../../operations/deploy/preview", () => ({ makePreviewReport: jest.fn() }));
+jest.mock("../../../../operations/deploy/up", () => ({
+  runPlan: jest.fn(),
+  isPlanEmpty: () => false,
+}));
+jest.mock("../../../../operations/stack/site", () => ({ readSiteQuietly: () => ({}) }));
+
+const urnOf = (type: string, name: string) => `urn:pulumi:lab::site::${type}::${name}`;
+const FLUX_DELETES = { basis: { fluxDeletions: ["Deployment shop/web"] } };
+
+function run({ confirmation = {}, model = {}, isClusterReplaced = false }) {
+  jest.mocked(runPlan).mockReset().mockResolvedValue({ exitCode: 0 });
+  jest.mocked(makePreviewReport).mockResolvedValue({
+    hash: {},
+    refusals: [],
+    model: { changes: [{}], machines: [], volumes: [], ...model },
+    confirmation: { removals: {}, wipes: {}, ...confirmation },
+  });
+  const { signal } = new AbortController();
+  return runRecoveryUp({ flags: {}, model: {}, signal, record: { isClusterReplaced } });
+}
+
+test.each([
+  ["kw3", { confirmation: { removals: { [urnOf("microvm:index:MicroVm", "kw3")]: {} } } }],
+  ["kw1.data", { confirmation: { wipes: { [urnOf("microvm:index:Volume", "kw1.data")]: {} } } }],
+  ["1 PVC", { model: { claimLosses: [{}] }, isClusterReplaced: true }],
+  ["objects of Flux", { confirmation: FLUX_DELETES }],
+])("a preview that deletes %s is not applied", async (lost, preview) => {
+  await expect(run(preview)).rejects.toMatchObject({
+    message: expect.stringMatching(RegExp(`did not list: .*${lost}`)),
+    exitCode: EXIT.notReviewed,
+  });
+  expect(runPlan).not.toHaveBeenCalled();
+});
+
+test.each([
+  ["nothing", {}],
+  ["a provider", { confirmation: { removals: { [urnOf("pulumi:providers:microvm", "a")]: {} } } }],
+  ["objects of a restored cluster", { confirmation: FLUX_DELETES, isClusterReplaced: true }],
+])("a preview that deletes %s is applied", async (_, preview) => {
+  expect(await run(preview)).toBe("changed");
+  expect(runPlan).toHaveBeenCalledTimes(1);
+});
