@@ -49,8 +49,8 @@ function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
     ...changes,
   };
   return formatRecoveryPlan({
-    survey: { forgotten: [], hosts: [], members: [{}], recorded: {} },
-    losses: { newVms: [], unreplaced: [], reinstalled: [], abandoned: [], isClusterLost: true },
+    survey: { forgotten: [], hosts: [], members: [{}], recorded: {}, judged: [], choices: {} },
+    losses: { newVms: [], unreplaced: [], reinstalled: [], isClusterLost: true },
     backup: { verified: { made: new Date(dayOf(2)) }, place: "on hv1" },
     claims: planClaimsForRecovery(facts),
     facts,
