@@ -7,7 +7,8 @@ import { CLAIMS, claimOn, healthySite, volumeNamed } from "../ending/site";
 
 jest.mock("../../../../observation/directories");
 jest.mock("../../../../operations/stack/siteHosts", () => ({
-  withSiteHosts: (_: object, work: (context: object) => unknown) => work({}),
+  withSiteHosts: (_: object, work: (context: object) => unknown) =>
+    work({ pool: { cluster: () => ({ objects: () => ({ list: () => [] }) }) } }),
 }));
 
 beforeEach(() => jest.useFakeTimers());
@@ -85,6 +86,6 @@ test.each([
   const seeds = [{ name: "gitea", releases: [{ namespace: "git", releaseName: "gitea" }] }];
   const plan = { claims: [], facts: { cluster: { state: "new" }, directories } };
   const recovery = { model: { cluster: {}, gitOps: { seeds } }, plan };
-  const { findings } = await findDataStillMissing(recovery, { claims: [], findings: [] });
+  const findings = await findDataLeftOnDisks(recovery);
   expect(findings).toHaveLength(isNamed ? 1 : 0);
 });
