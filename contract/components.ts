@@ -4,6 +4,9 @@ export const COMPONENT_PREFIX = "pulumi-microvm:components:";
 
 const SITE = `${COMPONENT_PREFIX}Site$`;
 
+/** The type of the component whose child is the `Seed` of Gitea. */
+export const GITEA_SERVER = "GiteaServer";
+
 /** The object that a run reads to learn whether the plugin `kubernetes` reaches the API. */
 export const API_PROBE_NAME = "api-probe";
 

@@ -2,7 +2,6 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `Seed` replaces it, and `GitSeed` pushes again.
  */
-import { GITEA_SERVER } from "../../contract/giteaClaim";
 import { parseValues } from "../../contract/json";
 import type { SeedRelease } from "../../contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
@@ -12,7 +11,7 @@ import type { KubeObjectRegistrar } from "./objects";
 import type { ResourceWithWriters } from "./resources";
 import { GITEA_ADMIN_SECRET } from "../../gitops/tree/pulumiObjects";
 import { dig } from "../../gitops/tree/json";
-import { COMPONENT_PREFIX } from "../../contract/components";
+import { COMPONENT_PREFIX, GITEA_SERVER } from "../../contract/components";
 import { AddOnComponent, helmValueText } from "./addOns";
 import type { AddOnArgs, ChartValues } from "./addOns";
 

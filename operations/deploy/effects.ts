@@ -3,12 +3,12 @@ import { z } from "zod";
 import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { giteaClaimOfSeed } from "../../contract/giteaClaim";
 import type { PlannedEffects } from "../ending/compare";
 import type { PreviewModel, ResourceChange } from "../plan/model";
 import { machinesWithEffect } from "../plan/report/overview";
 import { listPlannedSteps } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
+import { giteaClaimOfSeed } from "../stack/giteaClaim";
 import type { Reported } from "./preview";
 
 export function listPlannedEffects({

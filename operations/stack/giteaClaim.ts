@@ -1,16 +1,35 @@
-/** Finds the PVC of a stack's own Gitea, as NAMESPACE/NAME. Undefined if the stack has no Gitea. */
-import { giteaClaimOfSeed, giteaClaimTitle } from "../../contract/giteaClaim";
+/**
+ * Finds the PVC of the Gitea that we install, as NAMESPACE/NAME. Undefined if the stack has none.
+ * It needs no backup and no recovery, because `up` pushes the repository again. A PVC of the same
+ * name in another namespace is an ordinary one.
+ */
+import { z } from "zod";
+import { COMPONENT_PREFIX, GITEA_SERVER } from "../../contract/components";
+import { giteaClaimName } from "../../contract/giteaClaim";
+import { parseJson } from "../../contract/json";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "./state";
 
 type Site = Pick<SiteModel, "gitOps">;
+
+const seedInputs = z.object({ namespace: z.string(), values: z.string().catch("") });
+
+const claimTitle = (namespace: string, values: unknown): string =>
+  `${namespace}/${giteaClaimName(values)}`;
 
 const giteaRelease = ({ gitOps }: Site) =>
   gitOps?.seeds.find(({ name }) => name === "gitea")?.releases[0];
 
 export function giteaClaimInSite(site: Site): string | undefined {
   const release = giteaRelease(site);
-  return release && giteaClaimTitle(release.namespace, release.values);
+  return release && claimTitle(release.namespace, release.values);
+}
+
+/** For a resource of a state or a plan. Undefined unless it is Gitea's `Seed`. */
+export function giteaClaimOfSeed(urn: string, inputs: unknown): string | undefined {
+  if (!urn.includes(`${COMPONENT_PREFIX}${GITEA_SERVER}$`)) return undefined;
+  const seed = seedInputs.safeParse(inputs).data;
+  return seed && claimTitle(seed.namespace, parseJson(seed.values));
 }
 
 export const giteaClaimInState = ({ resources }: StackState): string | undefined =>

@@ -8,6 +8,7 @@ import { NOTHING_OBSERVED } from "../../operations/status/findings/observedStack
 import { VOLUMES, clusterWith } from "../unit/clients/apps/objects";
 import { schedule } from "../unit/clients/k8up/objects";
 
+const PRESENT = "pvc-5f0c1a2b-3c4d-4e5f-8a6b-7c8d9e0f1a2b";
 const START = Date.now();
 const ago = (hours: number): string =>
   new Date(START - hours * 3_600_000).toISOString().replace(/\.\d+/, "");
@@ -132,12 +133,12 @@ const CLAIMS: [string, Claim, string[]][] = [
 async function judgeTwice(given: Claim) {
   const { age = 1000, annotations = {} } = given;
   const metadata = { name: "data", namespace: "shop", creationTimestamp: ago(age), annotations };
-  const claim = { metadata, spec: given.isUnbound ? {} : { volumeName: "pvc-now" } };
+  const claim = { metadata, spec: given.isUnbound ? {} : { volumeName: PRESENT } };
   const namespace = given.hasSchedule === false ? "blog" : "shop";
   const ofSchedule = { name: "claim-backups", namespace, creationTimestamp: ago(1000) };
   const schedules = [{ ...schedule(namespace), metadata: ofSchedule }];
   const snapshots = given.backups.flatMap((backup) => {
-    const { volume = "pvc-now", since = age, result = "complete" } = backup;
+    const { volume = PRESENT, since = age, result = "complete" } = backup;
     const chosen = backup.chosen === undefined ? "" : `&chosen=${ago(backup.chosen)}`;
     const fields = `volume=${volume}&since=${ago(since)}${chosen}&result=${result}`;
     const receipt = `/receipt?claim=data&${fields}`;
@@ -169,7 +170,7 @@ async function judgeTwice(given: Claim) {
     "/apis/k8up.io/v1/backups": [],
     "/apis/k8up.io/v1/prunes": [],
     "/api/v1/persistentvolumeclaims": [claim],
-    [VOLUMES]: [{ metadata: { ...metadata, name: "pvc-now" }, spec: {} }],
+    [VOLUMES]: [{ metadata: { ...metadata, name: PRESENT }, spec: {} }],
   });
   return { output, seen: await observeClaimBackups(objects) };
 }
@@ -197,7 +198,7 @@ test.each([
 ])("%s without a schedule, if our Gitea has %s", (title, giteaClaim, kinds) => {
   const [namespace, name] = title.split("/");
   const metadata = { namespace, name, creationTimestamp: ago(1000) };
-  const items = [{ kind: "PersistentVolumeClaim", metadata, spec: { volumeName: "pvc-now" } }];
+  const items = [{ kind: "PersistentVolumeClaim", metadata, spec: { volumeName: PRESENT } }];
   const settings = { data: { claimHours: "30", namespaces: "[]", giteaClaim } };
   expect(judge('judge_claims <<<"$*"', settings, { items }, [])).toEqual(kinds);
 });
