@@ -38,8 +38,10 @@ export interface ClaimFacts {
   unreadVms: readonly string[];
   /** The claims that the GitOps tree states. */
   stated: readonly string[];
-  /** The HelmReleases of the tree, each with the namespace that it installs into. Only for texts. */
+  /** The HelmReleases of the tree, each with its target namespace. Only for texts. */
   releases?: readonly { namespace: string; name: string }[];
+  /** The name of the former directory of our Gitea, which `up` fills anew. Only for texts. */
+  giteaDirectory?: string | undefined;
   /** By claim, the oldest first. */
   snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
   /** The namespaces whose backups were opened, and those whose could not be. */

@@ -110,8 +110,8 @@ async function listClaimsWithoutData(context: Context): Promise<string[]> {
 }
 
 /**
- * Names each directory that no PVC has got, with its commands. Call it when the apps have made their
- * PVCs. A disk that is not read may lack data or have newer data, so it is a finding too.
+ * Names each directory that no PVC has got, with its commands. Call it when the apps have made
+ * their PVCs. A disk that is not read may lack data or have newer data, so it is a finding too.
  */
 export async function findDataLeftOnDisks(recovery: Recovery): Promise<StackFinding[]> {
   if (recovery.model.cluster === undefined) return [];

@@ -52,7 +52,7 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
   }
 }
 
-/** Backups alone can tell of a PVC that a later commit has deleted. A chart's PVCs are not known. */
+/** Backups alone can tell of a PVC that a commit has deleted. A chart's PVCs are not known. */
 const isCertain = ({ claim }: PlannedClaim, facts: ClaimFacts): boolean =>
   facts.stated.includes(claim) ||
   facts.volumes.some((one) => one.claim === claim) ||
@@ -66,9 +66,10 @@ function listStrayDirectories(
   // The cluster may know each of them.
   if (facts.cluster.state === "not read") return [];
   const adopted = claims.map((one) => one.action === "adopt" && one.volume);
+  const settled = [...adopted, facts.giteaDirectory];
   return facts.directories.filter(
     ({ volume, releasedFrom, isEmpty }) =>
-      !isEmpty && releasedFrom === undefined && !adopted.includes(volume),
+      !isEmpty && releasedFrom === undefined && !settled.includes(volume),
   );
 }
 
@@ -133,7 +134,8 @@ function offerBackups({ claim, action, other }: PlannedClaim): string[] {
     .map(({ time }) => time)
     .sort((a, b) => Date.parse(b) - Date.parse(a))[0];
   if (newest === undefined) return [];
-  const backups = `${action === "undecided" ? "backups" : "other backups"} up to ${formatSnapshotTime(newest)}`;
+  const which = action === "undecided" ? "backups" : "other backups";
+  const backups = `${which} up to ${formatSnapshotTime(newest)}`;
   return [`${claim} has ${backups}: ${ownCommand(`claims list ${claim}`)}`];
 }
 

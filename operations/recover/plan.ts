@@ -12,7 +12,7 @@ import {
   openNewestClusterBackup,
 } from "../backups/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
-import { giteaClaimInSite } from "../stack/giteaClaim";
+import { findGiteaDirectory, giteaClaimInSite } from "../stack/giteaClaim";
 import { evaluateFlake } from "../stack/site";
 import type { SiteAccess } from "../stack/siteHosts";
 import type { StackState } from "../stack/state";
@@ -98,7 +98,8 @@ export async function planRecovery(
   const lostVms = vmsWithoutDisks(survey, losses);
   const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
   const recovery = record && judgeOpenRecovery(record, hasLostMachines(survey, losses), Date.now());
-  const facts = await observeClaimFacts(context, search, known, { recovery, lostVms });
+  const seen = await observeClaimFacts(context, search, known, { recovery, lostVms });
+  const facts = { ...seen, giteaDirectory: findGiteaDirectory(model, seen.directories)?.volume };
   const claims = planClaimsForRecovery(facts);
   refuseUnreadWorkers(survey, facts, claims);
   const isCephLost = hasLostCeph(model, lostVms);

@@ -105,7 +105,7 @@ export async function explainResticPod(objects: KubeRestClient, pod: KubeObject)
 
 /** The scheduler reports each attempt as a failure until a new volume is bound. */
 const AWAITS_VOLUME =
-  /(Unschedulable|FailedScheduling|SchedulerError): .*(VolumeBinding|PersistentVolumeClaim|persistent volumes to bind)/i;
+  /(Unschedulable|Schedul\w+): .*(VolumeBinding|PersistentVolumeClaim|volumes to bind)/i;
 
 /** A cause of `explainResticPod` as a line of progress. An error keeps the scheduler's words. */
 export const describeResticWait = (cause: string): string =>

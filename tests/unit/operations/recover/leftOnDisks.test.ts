@@ -51,7 +51,7 @@ const { objects } = clusterWith({
   "/api/v1/namespaces/blog/pods": [],
 });
 
-test("the recovery ends with the pod of the plan, and with the PVC that the chart has made", async () => {
+test("the ending has the pod of the plan, and the PVC that the chart has made", async () => {
   const context = { pool: { cluster: () => ({ objects: () => objects }) } };
   jest.mocked(withSiteHosts).mockImplementation((_, work) => work(context));
   jest.mocked(findStrayDirectories).mockResolvedValue({ directories: [DIRECTORY], unread: [] });

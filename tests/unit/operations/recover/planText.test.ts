@@ -118,6 +118,11 @@ test("a directory without a pod has a row too", () => {
   );
 });
 
+test("the former directory of our Gitea gets no row and no promise", () => {
+  const directories = [directory("pvc-a", "git/gitea-8c94dd49d-pbd27")];
+  expect(claimLines({ directories, giteaDirectory: "pvc-a" })).toBe(claimLines({}));
+});
+
 test("a narrow terminal gets each command in one piece", () => {
   const plan = planWith(YOUNG_APPS);
   const commands = (text: string) => text.match(/pulumi-microvm .*/g);

@@ -1,4 +1,4 @@
-/** Nobody reviews the runs of Pulumi in a recovery, so none may delete what its plan did not list. */
+/** Nobody reviews the runs of Pulumi in a recovery, so none may make an unlisted deletion. */
 import { makePreviewReport } from "../../../../operations/deploy/preview";
 import { runPlan } from "../../../../operations/deploy/up";
 import { runRecoveryUp } from "../../../../operations/recover/runs";
