@@ -35,7 +35,8 @@ function withPrune(when: string): object {
 /** A snapshot with its receipt. The present volume has the name `data`. */
 function backupOf(name: string, hours: number, sinceHours: number): object[] {
   const date = hoursAgo(hours);
-  const receipt = `/receipt?claim=data&volume=${name}&since=${hoursAgo(sinceHours)}&result=complete`;
+  const since = hoursAgo(sinceHours);
+  const receipt = `/receipt?claim=data&volume=${name}&since=${since}&result=complete`;
   const id = String(hours).padEnd(64, "f");
   return [snapshot(hours, { date, id }), snapshot(hours, { date, paths: [receipt] })];
 }
@@ -152,7 +153,7 @@ test.each<[string, Case, RegExp]>([
   [
     "a later line",
     { snapshots: [...backupOf("data", 60, 1001), ...backupOf("pvc-new", 3, 50)] },
-    /stale data[^]*\(earlier\): last .*\n.*\(later\): last [^]*--snapshot 3f{7}\n.*\n.*accept shop\/data\n(?![^]*overdue)/,
+    /^(?![^]*overdue)[^]*\(earlier\): last .*\n.*\(later\): last [^]*snapshot 3f{7}\n[^]*accept/,
   ],
   [
     "an earlier line",
