@@ -12,7 +12,7 @@
  */
 import type { VmMark } from "../../contract/vmMarks";
 import { findLatestClusterLine, clusterBackupSeconds } from "../backups/cluster/lines";
-import type { ClusterBackupName } from "../backups/cluster/lines";
+import type { ClusterBackupName, ClusterLine } from "../backups/cluster/lines";
 import type { FoundVm, RecordedVm } from "./survey";
 
 /** The state records a volume a moment after its image was made, by another clock. */
@@ -36,7 +36,7 @@ export interface VmEvidence {
   now: number;
 }
 
-export type VmWitness = "birth" | "state" | "mark" | "namesake" | "bucket" | "owner";
+export type VmWitness = "birth" | "state" | "mark" | "namesake" | "neighbour" | "bucket" | "owner";
 
 interface Sighting {
   witness: VmWitness;
@@ -46,7 +46,7 @@ interface Sighting {
 }
 
 export interface JudgedVm extends FoundVm {
-  /** `assumed`: nothing speaks for it or against it. `doubtful`: the owner must choose. */
+  /** `assumed`: it is probably the site's, and the plan says so. `doubtful`: the owner must choose. */
   verdict: "own" | "assumed" | "doubtful" | "abandoned";
   witness: VmWitness;
   /** From when on the site has, or may have, gone on without it. */
@@ -54,35 +54,61 @@ export interface JudgedVm extends FoundVm {
 }
 
 export function judgeFoundVms(evidence: VmEvidence): JudgedVm[] {
-  return evidence.found.map((vm) => {
-    const all = listSightings(vm, evidence).toSorted((a, b) => a.at - b.at);
-    const lastOwn = all.findLastIndex(({ isThisVm }) => isThisVm === true);
-    const later = all.slice(lastOwn + 1);
-    const against = later.findLast(({ isThisVm }) => isThisVm === false);
-    const since = later[0]?.at ?? evidence.now;
-    if (against !== undefined)
-      return { ...vm, verdict: "abandoned", witness: against.witness, since };
-    const witness = all[lastOwn]?.witness ?? "birth";
-    return { ...vm, ...judgeUnopposed(vm, evidence, witness, later.length > 0), since };
+  const line = findLatestClusterLine(evidence.backups);
+  const alone = evidence.found.map((vm) => {
+    const sightings = listSightings(vm, evidence, line);
+    return { sightings, judged: judgeVm(vm, sightings, evidence) };
   });
+  const all = alone.map(({ judged }) => judged);
+  return alone.map(({ sightings, judged }) =>
+    judgeVm(judged, [...askNeighbours(judged, all), ...sightings], evidence),
+  );
 }
 
-/** `isOpen`: the cluster has begun anew later, and this VM may or may not have taken part. */
+function judgeVm(vm: FoundVm, sightings: readonly Sighting[], evidence: VmEvidence): JudgedVm {
+  const all = sightings.toSorted((a, b) => a.at - b.at);
+  const lastOwn = all.findLastIndex(({ isThisVm }) => isThisVm === true);
+  const later = all.slice(lastOwn + 1);
+  const against = later.findLast(({ isThisVm }) => isThisVm === false);
+  const since = later[0]?.at ?? evidence.now;
+  if (against !== undefined) {
+    return { ...vm, verdict: "abandoned", witness: against.witness, since };
+  }
+  const witness = all[lastOwn]?.witness ?? "birth";
+  return { ...vm, ...judgeUnopposed(vm, evidence, witness, later[0]?.witness), since };
+}
+
+/** `doubt`: a later witness by which the site may have gone on without this VM. */
 function judgeUnopposed(
   { name, host, isRunning, isKeptOff }: FoundVm,
   { recorded }: VmEvidence,
   witness: VmWitness,
-  isOpen: boolean,
+  doubt: VmWitness | undefined,
 ): Pick<JudgedVm, "verdict" | "witness"> {
+  if (witness === "owner") return { verdict: "own", witness };
   const isInState = recorded?.[name]?.hosts.includes(host) === true;
-  if (isOpen && !(isInState && isRunning)) return { verdict: "doubtful", witness: "bucket" };
-  if (isInState || witness !== "birth") return { verdict: "own", witness };
-  // `status` tells the owner of a returned host to keep its VMs off in this way.
-  return { verdict: isKeptOff ? "doubtful" : "assumed", witness };
+  if (doubt !== undefined) {
+    return { verdict: isInState && isRunning ? "assumed" : "doubtful", witness: doubt };
+  }
+  // `status` tells the owner of a returned host to keep its VMs off in this way. A state can be old.
+  if (isInState || witness === "state") return { verdict: isKeptOff ? "assumed" : "own", witness };
+  // A later mark than the one that has kept it can be lost.
+  return { verdict: isKeptOff ? "doubtful" : "assumed", witness: "birth" };
 }
 
+/** A recovery gives up a whole host. So an abandoned VM casts doubt on the others there. */
+const askNeighbours = ({ name, host }: FoundVm, all: readonly JudgedVm[]): Sighting[] =>
+  all
+    .filter((one) => one.host === host && one.name !== name)
+    .filter(({ verdict, witness }) => verdict === "abandoned" && witness !== "owner")
+    .map(({ since }) => ({ witness: "neighbour", at: since, isThisVm: undefined }));
+
 /** Of two at the same time, the one that is listed later counts. */
-function listSightings(vm: FoundVm, evidence: VmEvidence): Sighting[] {
+function listSightings(
+  vm: FoundVm,
+  evidence: VmEvidence,
+  line: ClusterLine | undefined,
+): Sighting[] {
   const namesakes = evidence.found.filter(({ name, host }) => name === vm.name && host !== vm.host);
   return [
     ...listMarks(vm.name, evidence).map(({ at, born }): Sighting => ({
@@ -93,7 +119,7 @@ function listSightings(vm: FoundVm, evidence: VmEvidence): Sighting[] {
     { witness: "birth", at: vm.born, isThisVm: true },
     ...namesakes.map(({ born }): Sighting => ({ witness: "namesake", at: born, isThisVm: false })),
     ...askState(vm, evidence),
-    ...askBucket(vm, evidence),
+    ...(line ? askBucket(vm, evidence, line) : []),
     ...askOwner(vm, evidence),
   ];
 }
@@ -130,10 +156,8 @@ function askOwner({ name, host }: FoundVm, evidence: VmEvidence): Sighting[] {
  * Earlier releases have left no marks, but the bucket shows when the cluster has last begun anew.
  * Each controller of the site takes part in that. If one has not, its host was given up.
  */
-function askBucket(vm: FoundVm, evidence: VmEvidence): Sighting[] {
+function askBucket(vm: FoundVm, evidence: VmEvidence, line: ClusterLine): Sighting[] {
   const { found, controllers, backups } = evidence;
-  const line = findLatestClusterLine(backups);
-  if (line === undefined) return [];
   const inBucket = (name: string): string | undefined =>
     backups.find((one) => one.name === name && one.identity !== undefined)?.identity;
   const onHosts = backups.filter(({ host }) => host !== undefined);
@@ -152,7 +176,8 @@ function askBucket(vm: FoundVm, evidence: VmEvidence): Sighting[] {
   );
   if (unmarked.length === 0) return [];
   if (hasRunApart || unmarked.some(({ lastWrite }) => lastWrite < line.since)) {
-    return [{ witness: "bucket", at: line.since, isThisVm: false }];
+    // An abandoned cluster can make its first backup after that of its successor.
+    return [{ witness: "bucket", at: line.since, isThisVm: line.isRestored ? false : undefined }];
   }
   const hasSurvived = onHosts.some(({ name }) => inBucket(name) === line.identity);
   return hasSurvived ? [] : [{ witness: "bucket", at: line.since, isThisVm: undefined }];

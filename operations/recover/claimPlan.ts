@@ -142,12 +142,18 @@ function isStepToContinue(step: ClaimRecovery, one: ClaimCase): boolean {
   if (step.action === "adopt" && !directories.some(({ volume }) => volume === step.volume)) {
     return false;
   }
-  if (bound === undefined) return true;
   if (step.action === "empty" && volumes.some(mayHaveData)) return false;
-  if (bound.data === "gone") return bound.name === step.lostVolume;
+  if (bound === undefined) return true;
+  if (bound.data === "gone") return bound.name === step.lostVolume && !isOvertaken(step, one);
   const isMadeSince = bound.since >= recovery.since;
   if (step.action === "adopt") return !(isMadeSince && bound.isChosen);
   return step.action === "restore" && !step.lostVolume && isMadeSince && !bound.isChosen;
+}
+
+/** Whether a host that came back has since backed up a later volume than that of the step. */
+function isOvertaken(step: ClaimRecovery, { ends: [end] }: ClaimCase): boolean {
+  if (step.action !== "restore" || end === undefined || end.bound !== undefined) return false;
+  return end.isChosen && !end.snapshots.some(({ id }) => id === step.snapshot);
 }
 
 /** Whether nothing but backups tells of the claim, and these have ended before the loss. */
@@ -168,8 +174,9 @@ function keepVolume(one: ClaimCase): ClaimFate {
     if (untied.length > 0) return undecided(one, "maybe on a disk");
     if (facts.unopened.includes(namespaceIn(claim))) return undecided(one, "backups not opened");
   }
-  if (bound?.data !== "present") return { claim, action: "unchecked" };
-  return { claim, action: "keep", node: bound.node };
+  if (bound?.data === "present") return { claim, action: "keep", node: bound.node };
+  const wasLost = bound !== undefined && bound.name === step?.lostVolume;
+  return wasLost ? undecided(one, "disk not read") : { claim, action: "unchecked" };
 }
 
 /** Flux makes the claims that a replaced cluster lacks, and they get new volumes. */
@@ -206,7 +213,8 @@ function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | u
   if (end === undefined) return undefined;
   const hasRival = ({ since }: ClaimVolume): boolean =>
     since > end.since && hasBackupAfter(end, since);
-  if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
+  const withData = volumes.filter(mayHaveData);
+  if (hasSecondWriter(end, withData) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
   const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";
   return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;
@@ -240,7 +248,8 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
 }
 
 /** The last backups of each lost volume, unless the user has gone on without them. */
-function listOtherSnapshots({ volumes, ends, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+  const { volumes, ends, facts } = claimCase;
   if (fate.action === "deleted") return [];
   const since = ends[0]?.since ?? 0;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
@@ -254,7 +263,19 @@ function listOtherSnapshots({ volumes, ends, facts }: ClaimCase, fate: ClaimFate
     .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))
     .filter((one) => !isLeftBehind(one))
     .flatMap((one) => [lastCompleteSnapshot(one) ?? [], one.snapshots.slice(-1)].flat());
-  return [...new Set(snapshots)].filter(
+  return [...new Set([...snapshots, ...listBackupsInDoubt(claimCase, fate)])].filter(
     ({ id }) => fate.action !== "restore" || id !== fate.snapshot,
   );
+}
+
+/** A backup that names no volume can be of one that the cluster does not know. */
+function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+  const all = facts.snapshots.get(claim) ?? [];
+  const unnamed = all.findLast(({ receipt }) => receipt?.volume === undefined);
+  if (unnamed === undefined) return [];
+  if (fate.action === "restore" && fate.snapshot === unnamed.id) {
+    return all.slice(0, all.indexOf(unnamed)).slice(-1);
+  }
+  const known = facts.cluster.state === "from backup" ? facts.cluster.made : 0;
+  return isClusterCurrent(facts) || Date.parse(unnamed.time) <= known ? [] : [unnamed];
 }

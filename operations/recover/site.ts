@@ -46,8 +46,14 @@ export async function surveySite(
 }
 
 /** Whether each host of the state has its VMs. Then no namesake can have taken the place of one. */
-function isAsRecorded({ recorded, hosts }: Omit<SiteReading, "backups">): boolean {
-  if (recorded === undefined) return false;
+export function isAsRecorded({
+  recorded,
+  hosts,
+  forgotten,
+}: Omit<SiteReading, "backups">): boolean {
+  if (recorded === undefined || forgotten.length > 0) return false;
+  // An old state can lack the host on which the site has gone on.
+  if (hosts.some(({ name }) => !(name in recorded.hosts))) return false;
   const hasVm = ([vm, host]: [string, string]): boolean =>
     hosts.some(({ name, vms }) => name === host && vm in vms);
   const isThere = (host: string): boolean =>

@@ -19,6 +19,7 @@ const REASONS: Record<VmWitness, string> = {
   state: "the state has a later VM of that name on another host",
   mark: "an earlier recovery has replaced it",
   namesake: "another host has a later VM of that name",
+  neighbour: "the site has abandoned another VM of that host",
   bucket: "the bucket has a later cluster",
   owner: "you have said so",
 };

@@ -30,6 +30,25 @@ export interface AbandonedController {
   since: number;
 }
 
+/** `since`: in seconds since the epoch. Of a new cluster, only its first backup is known. */
+export interface ClusterLine {
+  identity: string;
+  since: number;
+  isRestored: boolean;
+}
+
+/** What the store shows of one identity. Times are seconds since the epoch. */
+interface StoredCluster {
+  identity: string;
+  uid: string;
+  /** 0 if it was never restored. */
+  restored: number;
+  /** The first backup with this UID. */
+  first: number;
+  /** Its last mark, or 0. */
+  marked: number;
+}
+
 const madeAt = (name: string): number => Date.parse(clusterBackupTime(name));
 
 export const clusterBackupSeconds = (name: string): number => madeAt(name) / 1000;
@@ -39,13 +58,22 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   listed: readonly T[],
   abandoned: readonly AbandonedController[] = [],
 ): { own: T[]; remark?: string } {
-  const all = listed.filter(({ name, host }) =>
-    abandoned.every((one) => one.host !== host || clusterBackupSeconds(name) <= one.since),
+  const apart = listed.filter(({ name, host }) =>
+    abandoned.some((one) => one.host === host && clusterBackupSeconds(name) > one.since),
   );
-  const own = all.filter((one) => !isOfReplacedCluster(one, all));
+  const all = listed.filter((one) => !apart.includes(one));
+  const clusters = listStoredClusters(all);
+  // A host without an abandoned controller has only backups of the site's own cluster.
+  const ofSite = all.filter(
+    ({ identity, host }) => !identity && !abandoned.some((one) => one.host === host),
+  );
+  const replaced = all.filter(
+    (one) => !hasBackup(ofSite, one) && isReplaced(one, clusters, hasBackup(apart, one)),
+  );
+  const own = all.filter((one) => !hasBackup(replaced, one));
   const newest = all[0]?.name ?? "";
   const newestOwn = own[0]?.name ?? "";
-  if (newest === newestOwn) return { own };
+  if (newest === newestOwn) return { own, ...offerLaterCluster(all, clusters) };
   // With its controller abandoned, the replaced cluster is known not to be the site's.
   if (abandoned.length === 0 && madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
@@ -59,39 +87,59 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   return { own, remark };
 }
 
-/** Whether a recovery that its cluster does not know had happened when the backup was made. */
-export function isOfReplacedCluster(
-  backup: ClusterBackupName,
+const hasBackup = (all: readonly ClusterBackupName[], { name }: ClusterBackupName): boolean =>
+  all.some((one) => one.name === name);
+
+/** Names a cluster with another UID that may have replaced that of the newest backup. */
+function offerLaterCluster(
   all: readonly ClusterBackupName[],
+  clusters: readonly StoredCluster[],
+): { remark?: string } {
+  const clusterOf = (backup: ClusterBackupName): StoredCluster | undefined =>
+    clusters.find(({ identity }) => identity === backup.identity);
+  const own = clusterOf(all[0] ?? { name: "" });
+  if (own === undefined) return {};
+  const later = all.find((one) => {
+    const other = clusterOf(one) ?? own;
+    const isLater = other.first > Math.max(own.first, own.restored) || other.marked > own.marked;
+    return other.uid !== own.uid && isLater;
+  });
+  if (later === undefined) return {};
+  return {
+    remark:
+      "The store also has backups of a cluster that may have begun later. If that cluster is " +
+      `the right one, add: --backup ${later.name}`,
+  };
+}
+
+/**
+ * Whether a recovery that its cluster does not know had happened when the backup was made.
+ * `isApart`: the host of an abandoned controller has it too.
+ */
+function isReplaced(
+  backup: ClusterBackupName,
+  clusters: readonly StoredCluster[],
+  isApart: boolean,
 ): boolean {
   const { name, identity } = backup;
-  // A host without an abandoned controller has only backups of the site's own cluster.
-  if (all.some((one) => one.name === name && one.identity === undefined)) return false;
-  const own = parseIdentity(identity);
+  const own = clusters.find((one) => one.identity === identity);
+  if (own === undefined) return false;
   const made = clusterBackupSeconds(name);
   const isAfterOwn = (seconds: number): boolean => seconds > own.restored && seconds < made;
-  return all.some((one) => {
-    const other = parseIdentity(one.identity);
-    if (other.uid === own.uid) return isAfterOwn(other.restored);
+  return clusters.some(({ uid, restored, marked }) => {
+    if (uid === own.uid) return isAfterOwn(restored);
     // A cluster with another UID has replaced this one if this one was there first.
-    const since = lastMarkSeconds(one);
-    const isFirst = (): boolean => firstBackupSeconds(own.uid, all) < since;
-    return isAfterOwn(since) && since > lastMarkSeconds(backup) && isFirst();
+    const isFirst = own.first < marked || isApart;
+    return isAfterOwn(marked) && marked > lastMarkSeconds(backup) && isFirst;
   });
 }
 
 /** The cluster that has begun last, by a restore or in place of another. Undefined if none has. */
-export function findLatestClusterLine(
-  all: readonly ClusterBackupName[],
-): { identity: string; since: number } | undefined {
-  const identities = [...new Set(all.flatMap(({ identity }) => identity ?? []))];
-  const lines = identities.map((identity) => {
-    const { uid, restored } = parseIdentity(identity);
-    const first = firstBackupSeconds(uid, all);
-    const isSuccessor = identities.some(
-      (other) => firstBackupSeconds(parseIdentity(other).uid, all) < first,
-    );
-    return { identity, since: restored || (isSuccessor ? first : 0) };
+export function findLatestClusterLine(all: readonly ClusterBackupName[]): ClusterLine | undefined {
+  const clusters = listStoredClusters(all);
+  const lines = clusters.map(({ identity, restored, first }) => {
+    const isSuccessor = clusters.some((other) => other.first < first);
+    return { identity, since: restored || (isSuccessor ? first : 0), isRestored: restored > 0 };
   });
   return lines.filter(({ since }) => since > 0).sort((a, b) => b.since - a.since)[0];
 }
@@ -99,12 +147,19 @@ export function findLatestClusterLine(
 const lastMarkSeconds = ({ marks = [] }: ClusterBackupName): number =>
   Math.max(0, ...marks.map(({ at }) => at));
 
-function firstBackupSeconds(uid: string, all: readonly ClusterBackupName[]): number {
-  const own = all.filter(({ identity }) => identity && parseIdentity(identity).uid === uid);
-  return Math.min(...own.map(({ name }) => clusterBackupSeconds(name)));
-}
-
-function parseIdentity(identity = ""): { uid: string; restored: number } {
-  const [uid = "", seconds = "0"] = identity.split(".");
-  return { uid, restored: Number(seconds) };
+function listStoredClusters(all: readonly ClusterBackupName[]): StoredCluster[] {
+  const identities = [...new Set(all.flatMap(({ identity }) => identity ?? []))];
+  return identities.map((identity) => {
+    const [uid = "", restored = "0"] = identity.split(".");
+    const ofUid = all.filter((one) => one.identity === uid || one.identity?.startsWith(`${uid}.`));
+    const [firstName = ""] = ofUid.map(({ name }) => name).sort();
+    const own = ofUid.filter((one) => one.identity === identity);
+    return {
+      identity,
+      uid,
+      restored: Number(restored),
+      first: clusterBackupSeconds(firstName),
+      marked: Math.max(...own.map(lastMarkSeconds)),
+    };
+  });
 }

@@ -2,10 +2,7 @@
 import type { ClaimFacts, OpenRecovery } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeClaimFate, describeUnusedData } from "../../../../operations/recover/claimText";
-import {
-  chooseClusterLine,
-  isOfReplacedCluster,
-} from "../../../../operations/backups/cluster/lines";
+import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
 import { refuseUnreadWorkers } from "../../../../operations/recover/refusals";
 import type { BackupReceipt, ClaimSnapshot } from "../../../../clients/k8up/receipts";
 import type { ClaimRecovery } from "../../../../contract/recovery";
@@ -126,6 +123,32 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     { ...SPLIT, volumes: [] },
     { doubt: "two lines" },
   ],
+  [
+    "the abandoned one of these has backed up without files",
+    {
+      ...backups(backup(5, 4, { accepted: true }), {
+        ...backup(6, 1),
+        content: { files: 0, bytes: 0 },
+      }),
+      volumes: [],
+    },
+    { snapshot: "day-5" },
+  ],
+  [
+    "has a last backup that any cluster can have made",
+    backups(backup(2, 1), withoutReceipt(3, 5)),
+    { snapshot: "day-3", other: { snapshots: [{ id: "day-2" }] } },
+  ],
+  [
+    "has survived, beside such a backup of after the cluster's",
+    { ...volume("present"), ...backups(withoutReceipt(3, 5)) },
+    { action: "keep", other: { snapshots: [{ id: "day-3" }] } },
+  ],
+  [
+    "an interrupted run has found lost, and whose new worker is stopped",
+    { ...open("continued", { ...RESTORE, lostVolume: "pvc-1" }), ...volume("unknown") },
+    { doubt: "disk not read" },
+  ],
   ["is newer than the cluster's backup, and lost", { volumes: [] }, { action: "restore" }],
   ["is newer than that, and on a disk", { volumes: [], ...onDisk(1) }, ADOPT],
   [
@@ -160,6 +183,20 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     "that run has restored",
     { ...open("continued", RESTORE), ...volume("present", 5, CHOSEN) },
     { action: "keep" },
+  ],
+  [
+    "has got the backup of a later volume since that run",
+    { ...open("continued", { ...RESTORE, lostVolume: "pvc-1" }), ...RESTORED },
+    { snapshot: "day-5" },
+  ],
+  [
+    "has got its first backup since that run, and whose cluster is down",
+    {
+      ...open("continued", { claim, action: "empty", isSearched: true, lostVolume: "pvc-1" }),
+      cluster: { state: "not read" },
+      volumes: [],
+    },
+    { action: "restore" },
   ],
   ["is lost again", open("continued", { ...RESTORE, lostVolume: "pvc-0" }), { snapshot: "day-3" }],
   [
@@ -210,7 +247,9 @@ test.each([
     { name: "20270105T000000Z", identity: `uid.${dayOf(4) / 1000}` },
     { name: "20270107T000000Z" },
   ];
-  expect(isOfReplacedCluster({ name: `${day}T000000Z`, identity }, others)).toBe(isPassedOver);
+  const backup = { name: `${day}T000000Z`, identity };
+  const all = [backup, ...others].sort((a, b) => b.name.localeCompare(a.name));
+  expect(chooseClusterLine(all).own.includes(backup)).toBe(!isPassedOver);
 });
 
 test("the user chooses if the replaced cluster has long outlived the restored one", () => {

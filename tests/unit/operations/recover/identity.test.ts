@@ -9,6 +9,7 @@ import {
   listPlacedVms,
 } from "../../../../operations/recover/losses";
 import type { SiteReading } from "../../../../operations/recover/losses";
+import { isAsRecorded } from "../../../../operations/recover/site";
 import type { FoundVm } from "../../../../operations/namesakes/survey";
 import { describeJudgedVms } from "../../../../operations/recover/vmText";
 import type { OwnerChoices } from "../../../../operations/recover/vmText";
@@ -68,6 +69,10 @@ const MARKS = NAMES.map((vm) => ({ vm, at: day(10) }));
 const UNMARKED = [{ name: backupOf(11), identity: RESTORED }];
 const MARKED = UNMARKED.map((one) => ({ ...one, marks: MARKS }));
 const RAN_LATER = { lastWrite: day(15) };
+const KEPT_OFF = { isKeptOff: true };
+const KEPT_MARKS = MARKS.map((mark) => ({ ...mark, born: day(1) }));
+const made = (identity: string, number: number) => ({ name: backupOf(number), identity });
+const TWO_UIDS = [made("other", 11), made("uid", 2)];
 const onHost = (number: number) => ({ name: backupOf(number), host: "hv1" });
 
 test.each<[string, Case, string]>([
@@ -94,6 +99,14 @@ test.each<[string, Case, string]>([
     { backups: [...UNMARKED, onHost(11)], vm: RAN_LATER },
     "assumed",
   ],
+  [
+    "an old state has them, and they run beside that restore",
+    { state: ["hv1", 1], backups: UNMARKED, vm: { ...RAN_LATER, isRunning: true } },
+    "assumed",
+  ],
+  ["a state has them, but they are kept off", { state: ["hv1", 1], vm: KEPT_OFF }, "assumed"],
+  ["a mark has kept them, but they are kept off", { marks: KEPT_MARKS, vm: KEPT_OFF }, "doubtful"],
+  ["another cluster has made its first backup later", { backups: TWO_UIDS }, "doubtful"],
   ["the owner keeps them", { backups: MARKED, choices: { keep: NAMES } }, "own"],
   ["the owner abandons them", { state: ["hv1", 1], choices: { abandon: NAMES } }, "abandoned"],
 ])("the VMs on hv1, if %s", (_, one, verdict) => {
@@ -103,6 +116,19 @@ test.each<[string, Case, string]>([
   const { newVms, isClusterLost } = findSiteLosses(survey(one));
   const isLost = verdict === "abandoned";
   expect([newVms.length, isClusterLost]).toEqual([isLost ? 2 : 0, isLost]);
+});
+
+test("an abandoned VM casts doubt on the others of its host", () => {
+  const { judged } = survey({ state: ["hv1", 1], marks: [{ vm: "kc1", at: day(10) }] });
+  expect(judged.map(({ verdict }) => verdict)).toEqual(["abandoned", "doubtful"]);
+});
+
+test("the bucket is asked if the state may be older than the site's last host", () => {
+  const { hosts, recorded, ...rest } = survey({ state: ["hv1", 1] });
+  const reading = { ...rest, hosts, recorded: { ...recorded, hosts: { hv1: {} } }, forgotten: [] };
+  expect(isAsRecorded(reading)).toBe(true);
+  expect(isAsRecorded({ ...reading, forgotten: ["hv2"] })).toBe(false);
+  expect(isAsRecorded({ ...reading, hosts: [...hosts, { name: "hv2", vms: {} }] })).toBe(false);
 });
 
 test("of two VMs with one name, the site is led to the later one", () => {
@@ -142,7 +168,7 @@ test("the marks of a recovery hold without the owner's word and the state", () =
     parseVmMarks(formatVmMarks(listMarksOfRecovery(survey(one), findSiteLosses(survey(one)))));
   const verdicts = (one: Case) => survey(one).judged.map(({ verdict }) => verdict);
   const kept = marksAfter({ marks: MARKS, choices: { keep: NAMES } });
-  expect(verdicts({ marks: kept, backups: MARKED })).toEqual(["own", "own"]);
+  expect(verdicts({ marks: kept, backups: MARKED })).toEqual(["assumed", "assumed"]);
   expect(verdicts({ marks: kept, vm: { born: day(10) } })).toEqual(["abandoned", "abandoned"]);
   expect(verdicts({ marks: marksAfter({ state: ["hv2", 10] }) })).toEqual([
     "abandoned",
@@ -157,8 +183,21 @@ test("the later backups of an abandoned cluster are passed over, also on its hos
 });
 
 test("a new cluster replaces the one that was there first, but not a later one", () => {
-  const made = (identity: string, number: number) => ({ name: backupOf(number), identity });
   const successor = { ...made("new", 11), marks: MARKS };
   expect(chooseClusterLine([made("old", 12), successor, made("old", 2)]).own[0]).toBe(successor);
   expect(chooseClusterLine([made("later", 12), successor]).own[0]).toEqual(made("later", 12));
+});
+
+test("the host of an abandoned controller vouches for no backup", () => {
+  const both = [onHost(12), made("uid", 12)];
+  const abandonedSince = (number: number) => [{ host: "hv1", since: day(number) }];
+  expect(chooseClusterLine([...both, ...UNMARKED], abandonedSince(15)).own).toEqual(UNMARKED);
+  const successor = { ...made("new", 11), marks: MARKS };
+  expect(chooseClusterLine([...both, successor], abandonedSince(10)).own).toEqual([successor]);
+});
+
+test("a new cluster without marks is named beside later backups of the former one", () => {
+  const { remark } = chooseClusterLine([made("uid", 12), ...TWO_UIDS]);
+  expect(remark).toContain(`--backup ${backupOf(11)}`);
+  expect(chooseClusterLine(TWO_UIDS).remark).toBeUndefined();
 });
