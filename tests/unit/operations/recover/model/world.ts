@@ -1,23 +1,22 @@
 /**
- * A site in memory that knows where each write is: two workers, a controller beside kw2, a store,
- * and the clusters that run on behind a cut link. A write is a number; that of such a cluster is
- * negative.
+ * A site in memory that knows the truth: which VMs are its own, and where each write is. It has a
+ * controller and two workers on two or three hosts, a bucket, and each state that it ever had.
+ * A write is a number; that of an abandoned cluster is negative. Times are milliseconds.
  */
-import type { ClaimFacts, ClusterKnowledge } from "../../../../../operations/recover/claimFacts";
-import { judgeOpenRecovery } from "../../../../../operations/recover/record";
 import type { ClaimSnapshot } from "../../../../../clients/k8up/receipts";
 import type { RecoveryRecord } from "../../../../../contract/recovery";
+import type { Dice } from "./dice";
 
 export const NODES = ["kw1", "kw2"] as const;
+export const VMS = ["kc1", ...NODES] as const;
 export type Node = (typeof NODES)[number];
+export type VmName = (typeof VMS)[number];
 export const CLAIMS = ["shop/db-0", "shop/db-1", "shop/cache", "wiki/of-chart"];
+export const UNSTATED = "wiki/of-chart";
 const WITHOUT_BACKUPS = "shop/cache";
-const UNSTATED = "wiki/of-chart";
+const BACKUPS_ON_HOST = 3;
 
-/** The writes in each directory, by its volume. */
-type Disk = Map<string, number[]>;
-
-interface Binding {
+export interface Binding {
   claim: string;
   name: string;
   node: Node;
@@ -27,57 +26,194 @@ interface Binding {
 }
 
 export interface Cluster {
-  identity: string;
+  /** It stands for the CA too. */
+  uid: string;
+  /** When it was founded or restored. */
+  began: number;
+  isRestored: boolean;
+  marks: string;
+  /** Whether its tree has the wrapper that refuses to back up a replaced volume. */
+  refusesReplaced: boolean;
   bound: Map<string, Binding>;
   /** Volume -> its former claim. */
   released: Map<string, string>;
 }
 
-export interface Machines {
-  cluster: Cluster;
-  disks: Partial<Record<Node, Disk>>;
-}
-
-export interface ClusterBackup extends Cluster {
+export interface ClusterBackup {
   name: string;
   made: number;
+  cluster: Cluster;
+  /** Whether its cluster was the site's then. */
+  isReal: boolean;
 }
 
-export type Snapshot = ClaimSnapshot & { writes: number[] };
+export interface Vm {
+  name: VmName;
+  host: Host;
+  born: number;
+  /** Undefined while it runs. */
+  stopped?: number | undefined;
+  startsWithHost: boolean;
+  /** The writes in each directory, by its volume. */
+  disk: Map<string, number[]>;
+  /** Only of a controller. */
+  cluster?: Cluster;
+}
 
-export const copyOf = ({ identity, bound, released }: Cluster): Cluster => ({
-  identity,
-  bound: new Map(bound),
-  released: new Map(released),
-});
-export const newCluster = (identity: string): Cluster => ({
-  identity,
-  bound: new Map(),
-  released: new Map(),
-});
-const iso = (time: number) => new Date(time).toISOString();
+export type Machines = Partial<Record<VmName, Vm>>;
 
-export class World implements Machines {
+export interface Host {
+  name: string;
+  machineId: string;
+  isReachable: boolean;
+  isForgotten: boolean;
+  hasRecords: boolean;
+  vms: Machines;
+  marks: string;
+  backups: ClusterBackup[];
+  record?: RecoveryRecord | undefined;
+}
+
+export interface State {
+  written: number;
+  /** Host -> its machine ID. */
+  hosts: Record<string, string>;
+  vms: Partial<Record<VmName, { host: string; since: number }>>;
+  uid: string;
+}
+
+/** `volume` is the truth, which the receipt may lack. */
+export type Snapshot = ClaimSnapshot & { volume: string; writes: number[] };
+
+export const iso = (time: number) => new Date(time).toISOString();
+export const copyOf = (cluster: Cluster): Cluster => ({
+  ...cluster,
+  bound: new Map(cluster.bound),
+  released: new Map(cluster.released),
+});
+
+export class World {
   now = Date.UTC(2027, 0, 1);
-  cluster = newCluster("first");
-  disks: Record<Node, Disk> = { kw1: new Map(), kw2: new Map() };
-  record: RecoveryRecord | undefined;
+  private count = 0;
+  /** Its recoveries leave no marks. */
+  hasEarlierRelease: boolean;
+  readonly hosts: Host[];
+  /** The site's own VMs. */
+  readonly vms: Record<VmName, Vm>;
+  cluster: Cluster;
+  /** The present one is the last. */
+  readonly states: State[] = [];
   readonly git = new Map<string, Node>();
-  readonly abandoned: Machines[] = [];
   readonly snapshots = new Map<string, Snapshot[]>();
-  readonly clusterBackups: ClusterBackup[] = [];
+  readonly bucket: ClusterBackup[] = [];
   /** Claim -> volume -> what the real app has last seen there. The user has not given it up. */
   readonly owed = new Map<string, Map<string, number[]>>();
-  private count = 0;
+  /** The share of backups that get no receipt. */
+  private readonly withoutReceipt: number;
 
-  tick(minutes = 1) {
+  constructor(private readonly dice: Dice) {
+    this.hasEarlierRelease = dice.chance(0.4);
+    this.withoutReceipt = dice.pick([0, 0, 0, 0.1, 0.5]);
+    const names = dice.chance(0.6) ? ["hv1", "hv2"] : ["hv1", "hv2", "hv3"];
+    this.hosts = names.map((name) => this.newHost(name));
+    const make = (name: VmName) => this.makeVm(name, dice.pick(this.hosts));
+    this.vms = { kc1: make("kc1"), kw1: make("kw1"), kw2: make("kw2") };
+    this.cluster = this.beginCluster();
+    this.deploy();
+  }
+
+  tick(minutes = 2) {
     return (this.now += minutes * 60_000);
   }
 
+  get openHosts() {
+    return this.hosts.filter(({ isForgotten }) => !isForgotten);
+  }
+
+  isOwn(vm: Vm) {
+    return this.vms[vm.name] === vm;
+  }
+
+  private newHost(name: string): Host {
+    return {
+      name,
+      machineId: String(++this.count),
+      isReachable: true,
+      isForgotten: false,
+      hasRecords: false,
+      vms: {},
+      marks: "",
+      backups: [],
+      record: undefined,
+    };
+  }
+
+  installAgain(host: Host) {
+    Object.assign(host, this.newHost(host.name));
+  }
+
+  /** It takes the place of a namesake on that host. */
+  makeVm(name: VmName, host: Host): Vm {
+    const vm = { name, host, born: this.tick(), startsWithHost: true, disk: new Map() };
+    return (host.vms[name] = vm);
+  }
+
+  /** The copies of its images are new files. */
+  move(vm: Vm, host: Host) {
+    vm.host.vms[vm.name] = undefined;
+    host.vms[vm.name] = Object.assign(vm, { host, born: this.tick() });
+    const state = this.states.at(-1);
+    const since = state?.vms[vm.name]?.since ?? this.now;
+    this.deploy(
+      state && { ...state, vms: { ...state.vms, [vm.name]: { host: host.name, since } } },
+    );
+  }
+
+  stop(vm: Vm, isForGood: boolean) {
+    vm.stopped ??= this.tick();
+    if (isForGood) vm.startsWithHost = false;
+  }
+
+  /** Founds or restores the site's cluster. */
+  beginCluster(backup?: ClusterBackup) {
+    const cluster: Cluster = {
+      uid: `uid-${++this.count}`,
+      marks: "",
+      refusesReplaced: !this.hasEarlierRelease,
+      bound: new Map(),
+      released: new Map(),
+      ...(backup && copyOf(backup.cluster)),
+      began: this.tick(),
+      isRestored: backup !== undefined,
+    };
+    return (this.cluster = this.vms.kc1.cluster = cluster);
+  }
+
+  /** What `up` does. A VM that the former state has on its host keeps its entry. */
+  deploy(former?: State) {
+    const state: State = { written: this.tick(), hosts: {}, vms: {}, uid: this.cluster.uid };
+    for (const host of this.openHosts) {
+      host.hasRecords = true;
+      state.hosts[host.name] = host.machineId;
+    }
+    for (const vm of Object.values(this.vms)) {
+      vm.stopped = undefined;
+      vm.startsWithHost = true;
+      const known = former?.vms[vm.name];
+      const host = vm.host.name;
+      state.vms[vm.name] = known?.host === host ? known : { host, since: this.now };
+    }
+    this.states.push(state);
+  }
+
+  private clusterOf(machines: Machines) {
+    return machines === this.vms ? this.cluster : machines.kc1?.cluster;
+  }
+
   /** Undefined if the claim has no volume, or if its directory is lost. */
-  dataOf(claim: string, { cluster, disks }: Machines = this) {
-    const binding = cluster.bound.get(claim);
-    return binding && disks[binding.node]?.get(binding.name);
+  dataOf(claim: string, machines: Machines = this.vms) {
+    const binding = this.clusterOf(machines)?.bound.get(claim);
+    return binding && machines[binding.node]?.disk.get(binding.name);
   }
 
   /** What Flux and the provisioner do. */
@@ -85,7 +221,7 @@ export class World implements Machines {
     for (const [claim, { name, node }] of this.cluster.bound) {
       if (this.git.has(claim)) continue;
       this.cluster.bound.delete(claim);
-      if (erases) this.disks[node].delete(name);
+      if (erases) this.vms[node].disk.delete(name);
       else this.cluster.released.set(name, claim);
     }
     for (const claim of this.git.keys()) {
@@ -95,7 +231,7 @@ export class World implements Machines {
 
   provision(claim: string, isChosen: boolean, from?: Snapshot, node = this.git.get(claim)) {
     const name = `pvc-${String(++this.count).padStart(4, "0")}`;
-    this.disks[node ?? "kw1"].set(name, from?.writes ?? []);
+    this.vms[node ?? "kw1"].disk.set(name, from?.writes ?? []);
     this.bind(claim, name, { isChosen, restoredFrom: from?.id });
   }
 
@@ -105,8 +241,22 @@ export class World implements Machines {
     const former = bound.get(claim)?.name;
     if (former !== undefined) released.set(former, claim);
     released.delete(name);
-    const node = NODES.find((one) => this.disks[one].has(name)) ?? "kw1";
+    const node = NODES.find((one) => this.vms[one].disk.has(name)) ?? "kw1";
     bound.set(claim, { claim, name, node, since: this.tick(), isChosen: true, ...more });
+  }
+
+  /** `claims restore` or `reattach`. */
+  give(claim: string, id: string) {
+    const snapshot = this.snapshots.get(claim)?.find((one) => one.id === id);
+    if (snapshot === undefined) this.bind(claim, id);
+    else this.provision(claim, true, snapshot, this.dice.pick(NODES));
+  }
+
+  /** No plan can know a choice that has left no trace. So the chosen data counts as a new write. */
+  choose(claim: string, id: string) {
+    this.give(claim, id);
+    this.settle(claim);
+    this.write(claim, this.vms, []);
   }
 
   /** The user goes on with what the claim has now. */
@@ -115,64 +265,63 @@ export class World implements Machines {
     this.owed.set(claim, new Map([[name, this.dataOf(claim) ?? []]]));
   }
 
-  write(claim: string, machines: Machines = this, data = this.dataOf(claim, machines)) {
-    const binding = machines.cluster.bound.get(claim);
+  write(claim: string, machines: Machines = this.vms, data = this.dataOf(claim, machines)) {
+    const binding = this.clusterOf(machines)?.bound.get(claim);
     if (binding === undefined || data === undefined) return;
-    const writes = [...data, machines === this ? ++this.count : -++this.count];
-    machines.disks[binding.node]?.set(binding.name, writes);
-    if (machines === this) this.owed.get(claim)?.set(binding.name, writes);
+    const isReal = machines === this.vms;
+    const writes = [...data, isReal ? ++this.count : -++this.count];
+    machines[binding.node]?.disk.set(binding.name, writes);
+    if (isReal) this.owed.get(claim)?.set(binding.name, writes);
   }
 
-  backUpClaims(machines: Machines = this, incomplete?: string) {
-    for (const [claim, { name, since, isChosen }] of machines.cluster.bound) {
+  backUpClaims(machines: Machines = this.vms, incomplete?: string) {
+    const cluster = this.clusterOf(machines);
+    for (const binding of cluster?.bound.values() ?? []) {
+      const { claim, name: volume, since, isChosen } = binding;
       const data = this.dataOf(claim, machines);
       if (data === undefined || claim === WITHOUT_BACKUPS) continue;
+      const hasReceipt = claim === incomplete || !this.dice.chance(this.withoutReceipt);
+      if (hasReceipt && cluster?.refusesReplaced && this.isReplaced(binding)) continue;
       const result = claim === incomplete ? "incomplete" : "complete";
       const snapshot: Snapshot = {
         id: String(++this.count).padStart(8, "0"),
         time: iso(this.tick()),
+        volume,
         writes: result === "complete" ? data : [],
         content: { files: data.length, bytes: data.length },
-        receipt: { claim, result, volume: name, since: iso(since), accepted: isChosen },
       };
+      if (hasReceipt) {
+        snapshot.receipt = { claim, result, volume, since: iso(since), accepted: isChosen };
+      }
       this.snapshots.set(claim, [...(this.snapshots.get(claim) ?? []), snapshot]);
     }
   }
 
-  /** The newest comes first. */
-  backUpCluster({ cluster }: Machines = this) {
+  /** `find_later_volume` of templates/claim-backups/restic-wrapper.sh. */
+  private isReplaced({ claim, name, since }: Binding) {
+    let latest = { volume: name, since: iso(since) };
+    for (const { volume, receipt } of this.snapshots.get(claim) ?? []) {
+      if (receipt?.since && receipt.since > latest.since) latest = { volume, since: receipt.since };
+    }
+    return latest.volume !== name;
+  }
+
+  /** The host of the controller keeps the last ones. An upload can fail. */
+  backUpCluster(machines: Machines = this.vms) {
+    const { cluster, host } = machines.kc1 ?? {};
+    if (cluster === undefined || host === undefined) return;
     const name = `${iso(this.tick()).replace(/[-:]|\.\d+/g, "")}.tar.gz.age`;
-    this.clusterBackups.unshift({ ...copyOf(cluster), name, made: this.now });
+    const isReal = machines === this.vms;
+    const backup = { name, made: this.now, cluster: copyOf(cluster), isReal };
+    host.backups = [...host.backups, backup].slice(-BACKUPS_ON_HOST);
+    if (host.isReachable && this.dice.chance(0.9)) this.bucket.push(backup);
   }
 
   directories() {
     return NODES.flatMap((node) =>
-      [...this.disks[node]].map(([volume, writes]) => ({ volume, node, writes })),
+      [...this.vms[node].disk].map(([volume, writes]) => ({ volume, node, writes })),
     );
   }
-
-  /** What `recover` can see, once `cluster` is the one that it will continue. */
-  observe(cluster: ClusterKnowledge, hasLostMachines: boolean): ClaimFacts {
-    const bound = [...this.cluster.bound.values()];
-    return {
-      cluster,
-      volumes: bound.map((one) => ({ ...one, data: this.dataOf(one.claim) ? "present" : "gone" })),
-      directories: this.directories()
-        .filter(({ volume }) => !bound.some(({ name }) => name === volume))
-        .map(({ volume, node, writes }) => ({
-          volume,
-          node,
-          vm: node,
-          path: `/var/${volume}`,
-          isEmpty: writes.length === 0,
-          releasedFrom: this.cluster.released.get(volume),
-        })),
-      unreadVms: [],
-      stated: [...this.git.keys()].filter((claim) => claim !== UNSTATED),
-      snapshots: this.snapshots,
-      opened: ["shop", "wiki"],
-      unopened: [],
-      recovery: this.record && judgeOpenRecovery(this.record, hasLostMachines, this.now),
-    };
-  }
 }
+
+export const listVms = ({ vms }: Host): Vm[] => VMS.flatMap((name) => vms[name] ?? []);

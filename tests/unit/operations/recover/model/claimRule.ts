@@ -1,0 +1,178 @@
+/**
+ * The rule for a claim: where the facts show the newest data of the real line, the plan takes it.
+ * Elsewhere, it takes that data or names it. Only the texts come from the product.
+ */
+import type { ClaimSnapshot } from "../../../../../clients/k8up/receipts";
+import { withoutCommandMarks } from "../../../../../contract/commands";
+import type { ClaimRecovery } from "../../../../../contract/recovery";
+import type { ClaimFacts, PlannedClaim } from "../../../../../operations/recover/claimFacts";
+import { describeClaimFate, describeUnusedData } from "../../../../../operations/recover/claimText";
+import type { Report } from "./recovery";
+import type { World } from "./world";
+
+export const LEAVES_BACKUP = "does not restore the backup that the facts show";
+export const LEAVES_DIRECTORY = "does not take the directory that the facts show";
+
+interface Case {
+  world: World;
+  facts: ClaimFacts;
+  claims: PlannedClaim[];
+  /** The one that takes effect. */
+  step: ClaimRecovery | undefined;
+}
+
+/** A directory or a snapshot. */
+interface Copy {
+  id: string;
+  volume: string;
+  writes: number[];
+  /** Only of a directory. */
+  node?: string;
+}
+
+/** Returns the volume or the snapshot that the owner must choose afterwards, if there is one. */
+export function judgeClaim(claim: string, one: Case, report: Report): string | undefined {
+  const { world, step } = one;
+  const copies: Copy[] = [
+    ...world.directories().map((each) => ({ ...each, id: each.volume })),
+    ...(world.snapshots.get(claim) ?? []),
+  ];
+  let source = step ? "" : world.cluster.bound.get(claim)?.name;
+  if (step?.action === "adopt") source = step.volume;
+  if (step?.action === "restore") source = step.snapshot;
+  const result = copies.find(({ id }) => id === source)?.writes ?? [];
+
+  let named: string | undefined;
+  const lines = [...(world.owed.get(claim)?.values() ?? [])];
+  for (const seen of lines) {
+    const newest = seen.findLast((write) => copies.some(({ writes }) => writes.includes(write)));
+    if (newest === undefined) continue;
+    report.counts[result.includes(newest) ? "given" : "named"]++;
+    if (result.includes(newest)) continue;
+    const holders = copies.filter(({ writes }) => writes.includes(newest));
+    // An app that has written to two volumes has two real lines.
+    const shown = lines.length === 1 ? findShownCopy(claim, one.facts) : undefined;
+    const missed = holders.find(({ id }) => id === shown);
+    named = holders.find((copy) => isNamed(claim, copy, one))?.id;
+    if (missed === undefined && named !== undefined) continue;
+    if (holders.every(({ id }) => looksOld(id, claim, one.facts))) continue;
+    const fault = missed?.node ? LEAVES_DIRECTORY : LEAVES_BACKUP;
+    report.faults.push(missed ? fault : "passes over newer data in silence");
+    report.log.push(describeCase(claim, holders, one));
+  }
+  return named;
+}
+
+/** Without a receipt, such a snapshot looks like an old one of the volume that the cluster has. */
+function looksOld(id: string, claim: string, { cluster, snapshots }: ClaimFacts): boolean {
+  const snapshot = snapshots.get(claim)?.find((one) => one.id === id);
+  if (snapshot === undefined || snapshot.receipt !== undefined) return false;
+  return cluster.state === "from backup" && Date.parse(snapshot.time) <= cluster.made;
+}
+
+function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): string {
+  const parts = [
+    facts.volumes.find((one) => one.claim === claim),
+    ...(facts.snapshots.get(claim) ?? []),
+    ...facts.directories,
+    facts.recovery,
+    claims.find((one) => one.claim === claim),
+  ];
+  const where = `${claim} has its newest data in ${holders.map(({ id }) => id).join()}`;
+  return [where, ...parts.flatMap((one) => (one ? JSON.stringify(one) : []))].join("\n    ");
+}
+
+/** Whether the owner learns of the copy from the plan, and of the way to it. */
+function isNamed(claim: string, { id, node }: Copy, { facts, claims }: Case): boolean {
+  const planned = claims.find((one) => one.claim === claim);
+  const fate = planned ? describeClaimFate(planned, facts) : "";
+  if (fate.includes("starts empty")) return false;
+  const text = withoutCommandMarks(describeUnusedData(claims, facts).join("\n"));
+  if (text.includes("Only the running cluster can tell")) return true;
+  const bound = facts.volumes.find((one) => one.claim === claim);
+  const isKnownLost = facts.recovery?.steps.some(({ lostVolume }) => lostVolume === bound?.name);
+  if (bound?.data === "unknown" && !isKnownLost && fate.includes("was not checked")) return true;
+  if (node === undefined) {
+    // The owner has added --skip-unreadable.
+    if (facts.unopened.length > 0) return true;
+    return RegExp(`claims (list|restore) (${claim}|NAMESPACE)`).test(text);
+  }
+  return RegExp(`reattach ${id} |/${id}\\b[^]*reattach|disks of .*${node}.* not read`).test(text);
+}
+
+/** A record of the cluster, or a receipt: the claim had this volume from then on. */
+interface Sighting {
+  volume: string;
+  since: number;
+  isChosen: boolean;
+}
+
+/**
+ * The ID of the copy that the facts show as the claim's newest data. They do so if they leave no
+ * doubt about its last volume, and about what is left of that.
+ */
+function findShownCopy(claim: string, facts: ClaimFacts): string | undefined {
+  const bound = facts.volumes.find((one) => one.claim === claim);
+  const volume = findShownVolume(claim, facts);
+  if (volume === undefined) return undefined;
+  const isBound = bound?.name === volume;
+  if (isBound && bound.data !== "gone") return volume;
+  if (facts.directories.some((one) => one.volume === volume)) return volume;
+  // Only the cluster records on which worker a volume is.
+  if (!isBound && facts.unreadVms.length > 0) return undefined;
+  const all = facts.snapshots.get(claim) ?? [];
+  const last = all.findLast(
+    ({ receipt }) => !receipt || (receipt.volume === volume && receipt.result === "complete"),
+  );
+  // Without a receipt, it can be of any volume that the claim has had.
+  if (last && !last.receipt) return undefined;
+  // An open recovery has found the volume lost, so a later backup is that of an abandoned cluster.
+  const step = facts.recovery?.steps.find((one) => one.claim === claim);
+  if (step?.action === "restore" && last !== undefined && last.id !== step.snapshot) {
+    const isOfVolume = ({ id, receipt }: ClaimSnapshot) =>
+      id === step.snapshot && (receipt?.volume ?? volume) === volume;
+    if (step.lostVolume === volume || all.some(isOfVolume)) return undefined;
+  }
+  return last?.id ?? (isBound ? bound.restoredFrom : undefined);
+}
+
+function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
+  const { cluster, recovery, stated } = facts;
+  const bound = facts.volumes.find((one) => one.claim === claim);
+  const snapshots = facts.snapshots.get(claim) ?? [];
+  if (cluster.state === "not read" || facts.unopened.length > 0) return undefined;
+  // Backups alone do not show that an app still has the claim.
+  if (bound === undefined && !stated.includes(claim)) return undefined;
+
+  const sightings: Sighting[] = snapshots.flatMap(({ receipt }) => {
+    if (receipt?.volume === undefined) return [];
+    const since = Date.parse(receipt.since ?? "");
+    return { volume: receipt.volume, since, isChosen: receipt.accepted === true };
+  });
+  if (bound !== undefined) sightings.push({ ...bound, volume: bound.name });
+  // A cluster that has run all the time has missed nothing.
+  const isCurrent = cluster.state === "running" && recovery?.isClusterReplaced !== true;
+  const last = (isCurrent ? sightings : sightings.toSorted((a, b) => a.since - b.since)).at(-1);
+  if (last === undefined) return undefined;
+  const isOther = (volume?: string) =>
+    volume !== last.volume && sightings.some((one) => one.volume === volume);
+  const hasOtherData =
+    snapshots.some((one) => one.receipt?.volume !== last.volume && one.content?.files !== 0) ||
+    facts.directories.some(({ volume, isEmpty }) => isOther(volume) && !isEmpty) ||
+    (isOther(bound?.name) && bound?.data !== "gone");
+  const isAwaited = recovery?.steps.some(
+    (one) => one.claim === claim && last.since >= recovery.since,
+  );
+  if (!hasOtherData && !isAwaited) return last.volume;
+  // A volume that nobody has chosen began empty. It is a second line beside that data, or beside
+  // what an open recovery is to give the claim.
+  if (!last.isChosen) return undefined;
+  if (last.volume === bound?.name) return last.volume;
+  if (facts.directories.some(({ volume }) => volume === last.volume)) return last.volume;
+  // The last volume is lost, and no cluster vouches for it. It may be that of a trial elsewhere, if
+  // an earlier one has a later backup, or is on a disk, which does not tell when it was last used.
+  const hasLaterBackup = snapshots.some(
+    ({ receipt, time }) => receipt?.volume !== last.volume && Date.parse(time) > last.since,
+  );
+  return hasLaterBackup || (bound !== undefined && bound.data !== "gone") ? undefined : last.volume;
+}

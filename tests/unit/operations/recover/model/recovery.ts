@@ -1,0 +1,338 @@
+/**
+ * Runs the decisions of `recover` in the order of operations/recover/plan.ts, has rules.ts judge
+ * them, and takes the steps. The owner knows the truth, and follows what the texts say.
+ */
+import { withoutCommandMarks } from "../../../../../contract/commands";
+import type { ClaimRecovery } from "../../../../../contract/recovery";
+import { formatVmMarks, parseVmMarks } from "../../../../../contract/vmMarks";
+import { chooseClusterLine } from "../../../../../operations/backups/cluster/lines";
+import { isClaimStep } from "../../../../../operations/recover/claimFacts";
+import type {
+  ClaimFacts,
+  ClaimFate,
+  ClusterKnowledge,
+  PlannedClaim,
+} from "../../../../../operations/recover/claimFacts";
+import {
+  findSiteLosses,
+  listAbandonedControllers,
+  listAbandonedInTheWay,
+  listMarksOfRecovery,
+  listPlacedVms,
+  requireReplaceableCluster,
+} from "../../../../../operations/recover/losses";
+import type { SiteLosses, SiteReading, SiteSurvey } from "../../../../../operations/recover/losses";
+import { hasLostMachines, vmsWithoutDisks } from "../../../../../operations/recover/plan";
+import { isRecordRecent, judgeOpenRecovery } from "../../../../../operations/recover/record";
+import { refuseUnreadWorkers } from "../../../../../operations/recover/refusals";
+import { isAsRecorded } from "../../../../../operations/recover/site";
+import { describeJudgedVms } from "../../../../../operations/recover/vmText";
+import type { OwnerChoices } from "../../../../../operations/recover/vmText";
+import { CliError } from "../../../../../operations/terminal/errors";
+import { judgeClaim } from "./claimRule";
+import type { Dice } from "./dice";
+import { findWantedBackup, judgeClusterBackup, judgeSurvivors, judgeVerdicts } from "./siteRules";
+import { listClusterBackups, readClaims, readSite, seconds } from "./view";
+import type { ListedBackup, View } from "./view";
+import { NODES, VMS, iso, listVms } from "./world";
+import type { ClusterBackup, VmName, World } from "./world";
+
+/** The two decisions that the tests mutate. */
+export interface Decisions {
+  survey(reading: SiteReading, choices: OwnerChoices): SiteSurvey;
+  planClaims(facts: ClaimFacts): PlannedClaim[];
+}
+
+export const newCounts = () => ({
+  recoveries: 0,
+  /** Recoveries in which the owner had to say which VM or which cluster is the site's. */
+  asked: 0,
+  /** Recoveries that have set an abandoned VM aside. */
+  setAside: 0,
+  /** Recoveries that no fact could keep from taking an abandoned VM. */
+  misled: 0,
+  /** Claims that got their newest data, and those for which the plan only named it. */
+  given: 0,
+  named: 0,
+});
+
+export interface Report {
+  log: string[];
+  faults: string[];
+  counts: ReturnType<typeof newCounts>;
+  /** The site has gone on with an abandoned VM, so the history has no real line any more. */
+  isMisled?: boolean;
+}
+
+interface MachinePlan {
+  survey: SiteSurvey;
+  losses: SiteLosses;
+}
+
+const namedVms = (text: string) => VMS.filter((name) => text.includes(name));
+
+const describeBackup = ({ name, host, identity, backup }: ListedBackup) =>
+  `    ${name} ${host ?? identity ?? ""} ${backup.cluster.marks} ${backup.isReal ? "real" : "old"}`;
+
+export class Recovery {
+  private readonly view: View;
+  private readonly choices: Record<"keep" | "abandon", string[]> = { keep: [], abandon: [] };
+  private isAsked = false;
+
+  constructor(
+    private readonly world: World,
+    private readonly dice: Dice,
+    private readonly decisions: Decisions,
+    private readonly report: Report,
+  ) {
+    const target = dice.pick(world.openHosts);
+    const place = (name: VmName) => {
+      if (this.survives(name)) return world.vms[name].host;
+      return dice.chance(0.8) ? target : dice.pick(world.openHosts);
+    };
+    const kind = dice.pick(["present", "present", "present", "lost", "old"]);
+    const state = kind === "old" ? dice.pick(world.states) : world.states.at(-1);
+    this.view = {
+      world,
+      places: { kc1: place("kc1"), kw1: place("kw1"), kw2: place("kw2") },
+      state: kind === "lost" ? undefined : state,
+      isBucketOpen: dice.chance(0.92),
+    };
+    report.log.push(`  state: ${kind}${this.view.isBucketOpen ? "" : "; no bucket"}`);
+    for (const vm of Object.values(world.vms)) {
+      if (this.survives(vm.name) && dice.chance(0.08)) world.stop(vm, dice.chance(0.2));
+    }
+  }
+
+  private survives(name: VmName) {
+    const vm = this.world.vms[name];
+    return !vm.host.isForgotten && vm.host.vms[name] === vm;
+  }
+
+  run() {
+    const { world, report } = this;
+    report.counts.recoveries++;
+    world.tick();
+    const plan = this.planMachines();
+    if (plan === undefined) return;
+    const backup = plan.losses.isClusterLost ? this.chooseBackup(plan.survey) : undefined;
+    if (this.isAsked) report.counts.asked++;
+    if (listAbandonedInTheWay(plan.survey).length > 0) report.counts.setAside++;
+
+    const began = world.now;
+    const cluster = this.replaceMachines(plan, backup);
+    this.recoverClaims(plan, cluster, began);
+    // It ends with the advice to repeat the command.
+    if (cluster.state === "not read" && report.faults.length === 0) {
+      new Recovery(world, this.dice, this.decisions, report).run();
+    }
+  }
+
+  /** Repeats the command until the owner accepts its plan. Undefined if the history ends. */
+  private planMachines(): MachinePlan | undefined {
+    const { view, report } = this;
+    for (let attempt = 0; attempt < 10; attempt++) {
+      const reading = readSite(view);
+      const backups = isAsRecorded(reading) ? [] : listClusterBackups(view);
+      const survey = this.decisions.survey({ ...reading, backups }, this.choices);
+      const verdicts = survey.judged.map((one) => `${one.name}@${one.host} ${one.verdict}`);
+      report.log.push(`  ${verdicts.join(", ")}`);
+      report.faults.push(...judgeVerdicts(view, survey));
+      if (report.faults.length > 0) return undefined;
+      try {
+        const losses = findSiteLosses(survey);
+        if (losses.isClusterLost) requireReplaceableCluster(survey);
+        if (this.objectsToPlan(survey)) continue;
+        const outcome = judgeSurvivors(view, vmsWithoutDisks(survey, losses), losses.isClusterLost);
+        if (outcome === "right") return { survey, losses };
+        if (outcome === "misled") {
+          report.isMisled = true;
+          report.counts.misled++;
+        } else report.faults.push(outcome);
+        return undefined;
+      } catch (error) {
+        this.followRefusal(error);
+      }
+    }
+    report.faults.push("the remedies lead to no plan");
+    return undefined;
+  }
+
+  /** The plan names the VMs that it only assumes to be the site's. */
+  private objectsToPlan(survey: SiteSurvey) {
+    const hasLostHost = survey.forgotten.length > 0 || survey.hosts.some((one) => !one.hasRecords);
+    const text = describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost).join("\n");
+    const offered = /run this instead:\n.*--abandon(.*)/.exec(text)?.[1] ?? "";
+    const old = namedVms(offered).filter(
+      (name) => !this.survives(name) && !this.choices.abandon.includes(name),
+    );
+    this.answer(old);
+    return old.length > 0;
+  }
+
+  private answer(vms: readonly VmName[]) {
+    for (const name of vms) {
+      this.choices[this.survives(name) ? "keep" : "abandon"].push(name);
+      this.isAsked = true;
+    }
+  }
+
+  private followRefusal(error: unknown) {
+    if (!(error instanceof CliError)) throw error;
+    const { world, view } = this;
+    const { message } = error;
+    this.report.log.push(`  refused: ${message}`);
+    const remedy = withoutCommandMarks(error.remedy ?? "");
+    const [, hostName, units = ""] =
+      /ssh (\w+) systemctl \w+ (.*)/.exec(remedy) ?? /hypervisor: (\w+)/.exec(remedy) ?? [];
+    const host = world.hosts.find(({ name }) => name === hostName);
+    const vms = host ? listVms(host).filter(({ name }) => units.includes(name)) : [];
+    if (remedy.includes("systemctl stop")) for (const vm of vms) world.stop(vm, true);
+    else if (remedy.includes("systemctl start")) for (const vm of vms) vm.stopped = undefined;
+    else if (host !== undefined) for (const name of namedVms(message)) view.places[name] = host;
+    else if (remedy.includes("--abandon")) this.answer(namedVms(message));
+    else throw error;
+  }
+
+  /** Undefined for a new cluster. The CA is tested as in `openNewestClusterBackup`. */
+  private chooseBackup(survey: SiteSurvey) {
+    const { view, report } = this;
+    if (this.dice.chance(0.07)) return undefined;
+    const listed = listClusterBackups(view);
+    const wanted = findWantedBackup(view);
+    const ca =
+      survey.members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint ?? view.state?.uid;
+    try {
+      const { own, remark } = chooseClusterLine(listed, listAbandonedControllers(survey));
+      const chosen = own.find(({ backup }) => backup.cluster.uid === (ca ?? backup.cluster.uid));
+      // An old state pins a former CA, and the plan names the backups of the other one.
+      if (ca === undefined || ca === this.world.cluster.uid) {
+        report.log.push(`  takes ${chosen?.name ?? "none"}`);
+        report.faults.push(...judgeClusterBackup(view, chosen?.backup, remark));
+        if (report.faults.length > 0) report.log.push(...listed.map(describeBackup));
+        if (!wanted || chosen?.backup === wanted || !remark?.includes(wanted.name)) {
+          return chosen?.backup;
+        }
+      }
+    } catch (error) {
+      if (!(error instanceof CliError && error.remedy?.includes("--backup"))) throw error;
+    }
+    this.isAsked = true;
+    return wanted;
+  }
+
+  /** Returns what the plan knows of the cluster. */
+  private replaceMachines({ survey, losses }: MachinePlan, backup?: ClusterBackup) {
+    const { world, view } = this;
+    const marks = formatVmMarks(listMarksOfRecovery(survey, losses));
+    if (!world.hasEarlierRelease) for (const host of world.openHosts) host.marks = marks;
+    for (const name of VMS.filter((one) => !this.survives(one))) {
+      world.vms[name] = world.makeVm(name, view.places[name]);
+    }
+    const isDown = world.vms.kc1.stopped !== undefined;
+    let cluster: ClusterKnowledge = { state: isDown ? "not read" : "running" };
+    if (losses.isClusterLost) {
+      world.beginCluster(backup);
+      cluster = backup ? { state: "from backup", made: backup.made } : { state: "new" };
+    }
+    return cluster;
+  }
+
+  private planClaims(plan: MachinePlan, known: Pick<ClaimFacts, "cluster" | "recovery">) {
+    for (let attempt = 0; attempt <= NODES.length; attempt++) {
+      const facts = readClaims(this.view, known);
+      const claims = this.decisions.planClaims(facts);
+      try {
+        refuseUnreadWorkers(plan.survey, facts, claims);
+        return { facts, claims };
+      } catch (error) {
+        this.followRefusal(error);
+      }
+    }
+    throw new Error("each worker runs, and the plan is still refused");
+  }
+
+  private recoverClaims(plan: MachinePlan, cluster: ClusterKnowledge, began: number) {
+    const { world, dice, report } = this;
+    const { survey, losses } = plan;
+    const open = world.openHosts.find(({ record }) => record)?.record;
+    const recovery = open && judgeOpenRecovery(open, hasLostMachines(survey, losses), world.now);
+    const { facts, claims } = this.planClaims(plan, { cluster, recovery });
+    const planned = claims.flatMap((one: ClaimFate) => (isClaimStep(one) ? one : []));
+    const since = recovery?.state === "continued" ? recovery.since : began;
+    const wasReplaced = open?.isClusterReplaced === true && isRecordRecent(open, world.now);
+    for (const host of world.openHosts) {
+      const isClusterReplaced = losses.isClusterLost || wasReplaced;
+      host.record = {
+        version: 1,
+        since: iso(since),
+        isClusterReplaced,
+        lostVms: [],
+        claims: planned,
+      };
+    }
+    this.deploy(plan);
+    const steps = planned.filter((step) => this.takesEffect(step, since));
+    report.log.push(
+      `  ${cluster.state}: ${steps.map((one) => `${one.action} ${one.claim}`).join()}`,
+    );
+    const named = [...world.git.keys()].map((claim) => {
+      const step = steps.find((one) => one.claim === claim);
+      return { claim, id: judgeClaim(claim, { world, facts, claims, step }, report) };
+    });
+
+    const isInterrupted = dice.chance(0.2);
+    if (!isInterrupted || dice.chance(0.5)) this.markVmsInCluster(plan);
+    for (const step of steps.filter(() => !isInterrupted || dice.chance(0.5))) {
+      if (step.action === "empty") world.provision(step.claim, false);
+      else world.give(step.claim, step.action === "adopt" ? step.volume : step.snapshot);
+      world.settle(step.claim);
+    }
+    if (isInterrupted) return void report.log.push("  interrupted");
+    for (const host of world.openHosts) host.record = undefined;
+    if (dice.chance(0.9)) world.backUpCluster();
+    if (dice.chance(0.9)) world.backUpClaims();
+    for (const { claim, id } of named) {
+      if (id !== undefined) world.choose(claim, id);
+      else if (world.dataOf(claim) === undefined) world.provision(claim, true);
+      world.settle(claim);
+    }
+  }
+
+  /** The state forgets what `removeLossesFromState` removes, and `up` adds what it then lacks. */
+  private deploy({ survey, losses }: MachinePlan) {
+    const { state } = this.view;
+    const replaced = listAbandonedInTheWay(survey).map(({ name }) => name);
+    const stays = Object.entries(state?.vms ?? {}).filter(
+      ([name, { host }]) => !replaced.includes(name) && !losses.reinstalled.includes(host),
+    );
+    this.world.deploy(state && { ...state, vms: Object.fromEntries(stays) });
+    this.world.reconcile();
+  }
+
+  /** As in operations/recover/vms/steps.ts. */
+  private markVmsInCluster({ survey, losses }: MachinePlan) {
+    const { cluster, hasEarlierRelease } = this.world;
+    if (hasEarlierRelease) return;
+    const marks = listMarksOfRecovery(survey, losses);
+    cluster.marks = formatVmMarks([...parseVmMarks(cluster.marks), ...marks]);
+    for (const { vm, at, born } of marks) {
+      if (vm !== "kc1" || born === undefined) continue;
+      if (cluster.isRestored && at <= seconds(cluster.began)) continue;
+      Object.assign(cluster, { isRestored: true, began: at * 1000 });
+    }
+  }
+
+  /** The guards of operations/recover/cluster/claims.ts. */
+  private takesEffect(step: ClaimRecovery, since: number) {
+    const bound = this.world.cluster.bound.get(step.claim);
+    if (bound === undefined) return false;
+    if (step.action === "adopt") {
+      const isThere = this.world.directories().some(({ volume }) => volume === step.volume);
+      if (!isThere) this.report.faults.push("adopts a directory that is not there");
+      return bound.name !== step.volume;
+    }
+    if (this.world.dataOf(step.claim) === undefined) return true;
+    return step.action === "restore" && !step.lostVolume && bound.since >= since && !bound.isChosen;
+  }
+}

@@ -1,0 +1,138 @@
+/** What `recover` can read of the world, in the forms that its decisions take. */
+import { parseVmMarks } from "../../../../../contract/vmMarks";
+import type { ClusterBackupName } from "../../../../../operations/backups/cluster/lines";
+import type { ClaimFacts } from "../../../../../operations/recover/claimFacts";
+import type { SurveyedHost } from "../../../../../operations/recover/cluster/survey";
+import type { RecordedSite, SiteReading } from "../../../../../operations/recover/losses";
+import type { SurveyedMember } from "../../../../../provider/commands/recover";
+import { NODES, UNSTATED, VMS, listVms } from "./world";
+import type { ClusterBackup, Host, State, VmName, World } from "./world";
+
+/** The circumstances of one recovery. */
+export interface View {
+  world: World;
+  /** Where the site places each VM. */
+  places: Record<VmName, Host>;
+  state: State | undefined;
+  /** Otherwise, the owner has added --skip-unreadable. */
+  isBucketOpen: boolean;
+}
+
+export const seconds = (time: number) => time / 1000;
+
+export function readSite(view: View): Omit<SiteReading, "backups"> {
+  const { world, places, state } = view;
+  return {
+    forgotten: world.hosts.filter(({ isForgotten }) => isForgotten).map(({ name }) => name),
+    hosts: world.openHosts.map((host) => readHost(host, world.now)),
+    vms: VMS.map((name) => ({ name, host: places[name].name, address: name })),
+    members: VMS.map((name) => readMember(name, view)),
+    marks: world.openHosts.flatMap(({ marks }) => parseVmMarks(marks)),
+    recorded: state && readState(state),
+  };
+}
+
+function readHost(host: Host, now: number): SurveyedHost {
+  const found = listVms(host).map(({ name, born, stopped, startsWithHost }) => ({
+    name,
+    host: host.name,
+    born: seconds(born),
+    lastWrite: seconds(stopped ?? now),
+    images: [],
+    isRunning: stopped === undefined,
+    isLive: stopped === undefined || startsWithHost,
+    isKeptOff: stopped !== undefined && !startsWithHost,
+  }));
+  return {
+    name: host.name,
+    machineId: host.machineId,
+    clockSeconds: seconds(now),
+    hasRecords: host.hasRecords,
+    vms: Object.fromEntries(found.map(({ name, isRunning }) => [name, isRunning])),
+    outdated: [],
+    found,
+  };
+}
+
+function readMember(name: VmName, { world, places }: View): SurveyedMember {
+  const vm = places[name].vms[name];
+  const role = name === "kc1" ? "controller" : "worker";
+  const member = { name, address: name, host: places[name].name, role } as const;
+  if (vm === undefined) return { ...member, data: "no" };
+  const isReachable = vm.stopped === undefined;
+  return {
+    ...member,
+    data: "yes",
+    caFingerprint: world.isOwn(vm) ? world.cluster.uid : vm.cluster?.uid,
+    isReachable,
+    answers: isReachable && role === "controller",
+  };
+}
+
+function readState({ hosts, vms, uid }: State): RecordedSite {
+  const site: RecordedSite = {
+    hosts: {},
+    vms: {},
+    identities: {},
+    controllers: ["kc1"],
+    caFingerprint: uid,
+  };
+  for (const [name, machineId] of Object.entries(hosts)) {
+    site.hosts[name] = { machineId, hasSameKey: true };
+  }
+  for (const [name, { host, since }] of Object.entries(vms)) {
+    site.vms[name] = host;
+    site.identities[name] = { hosts: [host], since: seconds(since) };
+  }
+  return site;
+}
+
+export type ListedBackup = ClusterBackupName & { backup: ClusterBackup };
+
+/** The newest first. */
+export function listClusterBackups({ world, isBucketOpen }: View): ListedBackup[] {
+  const onHosts = world.openHosts.flatMap(({ name: host, backups }) =>
+    backups.map((backup) => ({ name: backup.name, host, backup })),
+  );
+  const inBucket = (isBucketOpen ? world.bucket : []).map((backup) => {
+    const { uid, isRestored, began, marks } = backup.cluster;
+    const identity = isRestored ? `${uid}.${seconds(began)}` : uid;
+    return { name: backup.name, identity, marks: parseVmMarks(marks), backup };
+  });
+  return [...onHosts, ...inBucket].sort((a, b) => b.backup.made - a.backup.made);
+}
+
+/** The world must have the VMs and the cluster that the recovery will continue. */
+export function readClaims(
+  { world, isBucketOpen }: View,
+  known: Pick<ClaimFacts, "cluster" | "recovery">,
+): ClaimFacts {
+  const isRead = known.cluster.state !== "not read";
+  const bound = isRead ? [...world.cluster.bound.values()] : [];
+  const unreadVms = NODES.filter((node) => world.vms[node].stopped !== undefined);
+  const namespaces = ["shop", "wiki"];
+  return {
+    ...known,
+    volumes: bound.map((one) => {
+      if (unreadVms.includes(one.node)) return { ...one, data: "unknown" };
+      return { ...one, data: world.dataOf(one.claim) ? "present" : "gone" };
+    }),
+    directories: world
+      .directories()
+      .filter(({ node }) => !unreadVms.includes(node))
+      .filter(({ volume }) => !bound.some(({ name }) => name === volume))
+      .map(({ volume, node, writes }) => ({
+        volume,
+        node,
+        vm: node,
+        path: `/var/${volume}`,
+        isEmpty: writes.length === 0,
+        releasedFrom: isRead ? world.cluster.released.get(volume) : undefined,
+      })),
+    unreadVms,
+    stated: [...world.git.keys()].filter((claim) => claim !== UNSTATED),
+    snapshots: isBucketOpen ? world.snapshots : new Map(),
+    opened: isBucketOpen ? namespaces : [],
+    unopened: isBucketOpen ? [] : namespaces,
+  };
+}
