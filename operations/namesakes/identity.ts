@@ -46,7 +46,7 @@ interface Sighting {
 }
 
 export interface JudgedVm extends FoundVm {
-  /** `assumed`: it is probably the site's, and the plan says so. `doubtful`: the owner must choose. */
+  /** `assumed`: the plan says that it is only probable. `doubtful`: the owner must choose. */
   verdict: "own" | "assumed" | "doubtful" | "abandoned";
   witness: VmWitness;
   /** From when on the site has, or may have, gone on without it. */
@@ -90,7 +90,7 @@ function judgeUnopposed(
   if (doubt !== undefined) {
     return { verdict: isInState && isRunning ? "assumed" : "doubtful", witness: doubt };
   }
-  // `status` tells the owner of a returned host to keep its VMs off in this way. A state can be old.
+  // `status` tells the owner of a returned host to keep its VMs off. A state can be old.
   if (isInState || witness === "state") return { verdict: isKeptOff ? "assumed" : "own", witness };
   // A later mark than the one that has kept it can be lost.
   return { verdict: isKeptOff ? "doubtful" : "assumed", witness: "birth" };

@@ -130,8 +130,8 @@ export function describeJudgedVms(
   }
   if (assumed.length > 0 && hasLostHost) {
     lines.push(
-      `No state proves that the site has last used ${describePlaces(assumed)}, and nothing ` +
-        "speaks against it. If an earlier recovery has replaced these VMs, run this instead:",
+      `No state proves that the site has last used ${describePlaces(assumed)}. ` +
+        "If an earlier recovery has replaced these VMs, run this instead:",
       `  ${repeatWith(choices, "abandon", namesOf(assumed))}`,
     );
   }
