@@ -2,6 +2,7 @@
 import { spawn } from "node:child_process";
 import {
   existsSync,
+  lstatSync,
   mkdirSync,
   readFileSync,
   readlinkSync,
@@ -109,8 +110,10 @@ export async function guestsOf(host: LabHost): Promise<Guest[]> {
 /** The arguments of ssh that reach a host or a guest by its name. */
 export function sshTarget(name: string, hosts: readonly LabHost[] = HOSTS): string[] {
   if (HOSTS.some((host) => host.name === name)) return [name];
-  const all = hosts.flatMap((host) => endpointOn(host, name) ?? []);
-  // A host that is off can have an old VM of the same name.
+  // A host that is off, or that was given up, can have an old VM of the same name.
+  const all = hosts
+    .flatMap((host) => endpointOn(host, name) ?? [])
+    .sort((a, b) => b.installedMs - a.installedMs);
   const found =
     all.find(({ host }) => runningProcess(hostProcessName(host)) !== undefined) ?? all[0];
   if (found === undefined) throw new Error(`no host or guest ${name}; see npm run lab -- status`);
@@ -121,7 +124,7 @@ export function sshTarget(name: string, hosts: readonly LabHost[] = HOSTS): stri
 /** Only its host reaches a guest in another network. */
 const LAN = "198.18.0.";
 
-type Endpoint = Pick<Guest, "host" | "address" | "hostKey">;
+type Endpoint = Pick<Guest, "host" | "address" | "hostKey"> & { installedMs: number };
 
 /** As `guestsOf`, but from the root of the host as this machine has it: without a connection. */
 function endpointOn(host: LabHost, name: string): Endpoint | undefined {
@@ -129,10 +132,16 @@ function endpointOn(host: LabHost, name: string): Endpoint | undefined {
   const directory = join(root, "var/lib/microvms", name);
   try {
     const runner = readlinkSync(join(directory, "current"));
+    const installedMs = lstatSync(join(directory, "current")).mtimeMs;
     const system = readlinkSync(join(root, runner, "share/microvm/system"));
     const json = readFileSync(join(root, system, "machine.json"), "utf8");
     const hostKey = readFileSync(join(directory, "etc/ssh/ssh_host_ed25519_key.pub"), "utf8");
-    return { host, address: machine.parse(JSON.parse(json)).network.ip, hostKey: hostKey.trim() };
+    return {
+      host,
+      address: machine.parse(JSON.parse(json)).network.ip,
+      hostKey: hostKey.trim(),
+      installedMs,
+    };
   } catch {
     return undefined;
   }

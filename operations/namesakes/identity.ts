@@ -30,13 +30,16 @@ export interface VmEvidence {
   marks: readonly VmMark[];
   /** Those of the cluster that could be listed, on the hosts and in the bucket. */
   backups: readonly ClusterBackupName[];
+  /** The bucket or a host has not listed its backups. */
+  hasUnlistedBackups?: boolean;
   /** The owner's word about the VMs where the site places them. */
   keep: readonly string[];
   abandon: readonly string[];
   now: number;
 }
 
-export type VmWitness = "birth" | "state" | "mark" | "namesake" | "neighbour" | "bucket" | "owner";
+export type VmWitness =
+  "birth" | "state" | "mark" | "namesake" | "neighbour" | "bucket" | "unread" | "owner";
 
 interface Sighting {
   witness: VmWitness;
@@ -69,10 +72,16 @@ function judgeVm(vm: FoundVm, sightings: readonly Sighting[], evidence: VmEviden
   const all = sightings.toSorted((a, b) => a.at - b.at);
   const lastOwn = all.findLastIndex(({ isThisVm }) => isThisVm === true);
   const later = all.slice(lastOwn + 1);
-  const against = later.findLast(({ isThisVm }) => isThisVm === false);
+  const against = later.filter(({ isThisVm }) => isThisVm === false).map((one) => one.witness);
   const since = later[0]?.at ?? evidence.now;
-  if (against !== undefined) {
-    return { ...vm, verdict: "abandoned", witness: against.witness, since };
+  const opponent = against.at(-1);
+  if (opponent !== undefined) {
+    // A trial of `recover` leaves the same traces in the bucket, and a rename can inherit a mark.
+    const mayBeInUse =
+      vm.isRunning &&
+      isInState(vm, evidence) &&
+      against.every((one) => one === "mark" || one === "bucket");
+    return { ...vm, verdict: mayBeInUse ? "doubtful" : "abandoned", witness: opponent, since };
   }
   const witness = all[lastOwn]?.witness ?? "birth";
   return { ...vm, ...judgeUnopposed(vm, evidence, witness, later[0]?.witness), since };
@@ -80,18 +89,20 @@ function judgeVm(vm: FoundVm, sightings: readonly Sighting[], evidence: VmEviden
 
 /** `doubt`: a later witness by which the site may have gone on without this VM. */
 function judgeUnopposed(
-  { name, host, isRunning, isKeptOff }: FoundVm,
-  { recorded }: VmEvidence,
+  vm: FoundVm,
+  evidence: VmEvidence,
   witness: VmWitness,
   doubt: VmWitness | undefined,
 ): Pick<JudgedVm, "verdict" | "witness"> {
   if (witness === "owner") return { verdict: "own", witness };
-  const isInState = recorded?.[name]?.hosts.includes(host) === true;
+  const { isRunning, isKeptOff } = vm;
+  const isRecorded = isInState(vm, evidence);
   if (doubt !== undefined) {
-    return { verdict: isInState && isRunning ? "assumed" : "doubtful", witness: doubt };
+    return { verdict: isRecorded && isRunning ? "assumed" : "doubtful", witness: doubt };
   }
   // `status` tells the owner of a returned host to keep its VMs off. A state can be old.
-  if (isInState || witness === "state") return { verdict: isKeptOff ? "assumed" : "own", witness };
+  if (isRecorded || witness === "state") return { verdict: isKeptOff ? "assumed" : "own", witness };
+  if (evidence.hasUnlistedBackups) return { verdict: "doubtful", witness: "unread" };
   // A later mark than the one that has kept it can be lost.
   return { verdict: isKeptOff ? "doubtful" : "assumed", witness: "birth" };
 }
@@ -135,12 +146,24 @@ export const listKnownMarks = ({
 const listMarks = (name: string, evidence: VmEvidence): VmMark[] =>
   listKnownMarks(evidence).filter(({ vm }) => vm === name);
 
-function askState({ name, host, born }: FoundVm, { recorded }: VmEvidence): Sighting[] {
+/** Whether the state has a VM of this name on this machine. */
+function isInState({ name, host, machineId }: FoundVm, { recorded }: VmEvidence): boolean {
   const vm = recorded?.[name];
+  if (vm?.hosts.includes(host) !== true) return false;
+  return host !== vm.hosts[0] || (vm.machineId ?? machineId) === machineId;
+}
+
+function askState(found: FoundVm, evidence: VmEvidence): Sighting[] {
+  const vm = evidence.recorded?.[found.name];
   if (vm === undefined) return [];
+  const sighting = (isThisVm?: boolean): Sighting[] => [
+    { witness: "state", at: vm.since, isThisVm },
+  ];
   // The disk of a dead host can be in another machine now.
-  const isThisVm = vm.hosts.includes(host) || Math.abs(vm.since - born) <= SAME_CREATION_SECONDS;
-  return [{ witness: "state", at: vm.since, isThisVm }];
+  const isSameDisk = Math.abs(vm.since - found.born) <= SAME_CREATION_SECONDS;
+  if (isSameDisk || isInState(found, evidence)) return sighting(true);
+  // Another machine of the same name is either a former one, or has a new installation.
+  return vm.hosts.includes(found.host) ? sighting(undefined) : sighting(false);
 }
 
 function askOwner({ name, host }: FoundVm, evidence: VmEvidence): Sighting[] {

@@ -14,6 +14,8 @@ import type { ExportedResource } from "../pulumi/stacks";
 export interface RecordedVm {
   /** Its host, and the one that it may still be on during a move. */
   hosts: string[];
+  /** That of the first of these. Another machine can have got the name of the host since. */
+  machineId?: string | undefined;
   /** When it came into the state, in seconds since the epoch. 0 if that is not recorded. */
   since: number;
 }
@@ -22,6 +24,7 @@ export interface RecordedVm {
 export interface FoundVm {
   name: string;
   host: string;
+  machineId?: string;
   /** Since when the host has it, at the latest. */
   born: number;
   lastWrite: number;
@@ -55,6 +58,7 @@ export function listFoundVms(
     return {
       name,
       host,
+      machineId: facts.machineId,
       born: Math.min(facts.clockSeconds, ...times),
       lastWrite: Math.max(0, ...times),
       images,
@@ -86,7 +90,7 @@ export function listRecordedVms(
   const recorded: Record<string, RecordedVm> = {};
   for (const { vm = "", inputs, outputs, resource } of parts) {
     const since = Math.floor(Date.parse(resource.created ?? "") / 1000) || 0;
-    const known = (recorded[vm] ??= { hosts: [], since });
+    const known = (recorded[vm] ??= { hosts: [], machineId: inputs.machineId, since });
     known.since = Math.min(known.since, since);
     // The input `movedFrom` can stay in the site long after the move.
     for (const host of [inputs.host, outputs.movedFrom]) {

@@ -3,7 +3,6 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
-import { contactableHosts } from "../../observation/guests";
 import { readVmMarks } from "../../observation/recoveryRecord";
 import type { Context } from "../../provider/lifecycle/resource";
 import { readSiteQuietly } from "../stack/site";
@@ -14,8 +13,8 @@ import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { judgeFoundVms } from "./identity";
-import { listFoundVms } from "./survey";
-import { listBackupsAsWitnesses } from "./witnesses";
+import type { JudgedVm } from "./identity";
+import { findVmsOnHosts, listBackupsAsWitnesses } from "./witnesses";
 
 export async function refuseAbandonedTakeover(
   terminal: Terminal,
@@ -24,46 +23,47 @@ export async function refuseAbandonedTakeover(
   // A program can have a site that only it can load.
   const model = await readSiteQuietly(terminal, flags).catch(() => undefined);
   if (model === undefined || model.copies !== undefined) return;
-  const names = await terminal.during("looking at the VMs", () =>
+  const judged = await terminal.during("looking at the VMs", () =>
     runInterruptibly(async (signal) => {
       const site = await openSiteAccess({ terminal, flags, model, signal });
       return withPrivateDirectory((scratch) =>
-        withSiteHosts(site, (context) => findAbandonedVms(context, site, scratch)),
+        withSiteHosts(site, (context) => judgePlacedVms(context, site, scratch)),
       );
     }),
   );
-  if (names.length === 0) return;
-  refuseRecovery(
-    `this plan would take over the old ${list(names)}, which the site has replaced since`,
-    `To get the newest data back, run: ${ownCommand("recover")}`,
-  );
+  // Without a lost host, a successor would have been found.
+  const hasLostHost = model.hypervisors.some(({ forget }) => forget);
+  const namesOf = (verdict: JudgedVm["verdict"]): string[] =>
+    judged.filter((one) => one.verdict === verdict).map(({ name }) => name);
+  const remedy = `To get the newest data back, run: ${ownCommand("recover")}`;
+  if (namesOf("abandoned").length > 0) {
+    const old = list(namesOf("abandoned"));
+    refuseRecovery(`this plan would take over the old ${old}, which the site has replaced`, remedy);
+  }
+  if (hasLostHost && namesOf("doubtful").length > 0) {
+    const old = list(namesOf("doubtful"));
+    refuseRecovery(`this plan would take over ${old}, which the site may have replaced`, remedy);
+  }
 }
 
-/** Those that a host has where the site places them. */
-async function findAbandonedVms(
+/** Of the VMs that a host has where the site places them. */
+async function judgePlacedVms(
   context: Context,
   site: SiteAccess,
   scratch: string,
-): Promise<string[]> {
-  const { pool, urn } = context;
-  const found = await Promise.all(
-    contactableHosts(context).map(async (host) =>
-      listFoundVms(host, await pool.get(host).read(context), { urn, running: [] }),
-    ),
-  );
+): Promise<JudgedVm[]> {
   const { vms } = site.model;
   const placed = Object.fromEntries(vms.map(({ name, hypervisor }) => [name, hypervisor]));
+  const running = vms.filter((vm) => vm.running).map(({ name }) => name);
   return judgeFoundVms({
-    found: found.flat(),
+    found: await findVmsOnHosts(context, running),
     placed,
     controllers: vms.filter(({ role }) => isController(role)).map(({ name }) => name),
     recorded: undefined,
     marks: await readVmMarks(context),
-    backups: await listBackupsAsWitnesses(context, site, scratch),
+    ...(await listBackupsAsWitnesses(context, site, scratch)),
     keep: [],
     abandon: [],
     now: Date.now() / 1000,
-  })
-    .filter(({ name, host, verdict }) => verdict === "abandoned" && placed[name] === host)
-    .map(({ name }) => name);
+  }).filter(({ name, host }) => placed[name] === host);
 }

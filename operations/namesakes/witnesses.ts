@@ -1,27 +1,43 @@
-/** Lists the backups of the cluster for what they tell about the VMs of the site. */
+/** Reads what the hosts and the backups of the cluster tell about the VMs of the site. */
+import { contactableHosts } from "../../observation/guests";
 import type { Context } from "../../provider/lifecycle/resource";
 import type { ClusterBackupName } from "../backups/cluster/lines";
 import { findClusterBackups } from "../backups/cluster/search";
 import type { SiteAccess } from "../stack/siteHosts";
 import { readTreeOffline } from "../stack/tree";
+import { listFoundVms } from "./survey";
+import type { FoundVm } from "./survey";
 
-/**
- * What cannot be listed tells nothing. A later step refuses it, if it needs these backups.
- * `scratch`: a private directory.
- */
+export interface WitnessBackups {
+  /** Those that could be listed. */
+  backups: readonly ClusterBackupName[];
+  /** The bucket or a host has not answered. */
+  hasUnlistedBackups?: boolean;
+}
+
+/** `running`: the VMs that the site wants to run. */
+export async function findVmsOnHosts(
+  context: Context,
+  running: readonly string[],
+): Promise<FoundVm[]> {
+  const { pool, urn } = context;
+  const found = contactableHosts(context).map(async (host) =>
+    listFoundVms(host, await pool.get(host).read(context), { urn, running }),
+  );
+  return (await Promise.all(found)).flat();
+}
+
+/** Refuses nothing: a later step does, if it needs the backups. `scratch`: a private directory. */
 export async function listBackupsAsWitnesses(
   context: Context,
   { model, flags, signal }: SiteAccess,
   scratch: string,
-): Promise<ClusterBackupName[]> {
-  if (model.cluster === undefined) return [];
+): Promise<WitnessBackups> {
+  if (model.cluster === undefined) return { backups: [] };
   const tree = model.gitOps?.tree && (await readTreeOffline(model.gitOps, model, flags));
   const objects = tree?.read.objects ?? [];
-  return findClusterBackups(context, {
-    objects,
-    scratch,
-    signal,
-    skipsUnreadable: true,
-    remarks: [],
-  });
+  const remarks: string[] = [];
+  const search = { objects, scratch, signal, skipsUnreadable: true, remarks };
+  const backups = await findClusterBackups(context, search);
+  return { backups, hasUnlistedBackups: remarks.length > 0 };
 }

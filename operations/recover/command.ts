@@ -121,16 +121,16 @@ async function requireSameLosses(
   site: SiteAccess,
   state: StackState | undefined,
   plan: RecoveryPlan,
-  options: RecoveryOptions & { scratch: string },
+  { scratch }: { scratch: string },
 ): Promise<void> {
   await requireSameSite(site);
   await withSiteHosts(site, async (context) => {
-    const { backups } = plan.survey;
-    const survey = await surveySite(context, site, state, { ...options, backups });
+    const earlier = plan.survey;
+    const survey = await surveySite(context, site, state, { ...earlier.choices, scratch, earlier });
     const losses = findSiteLosses(survey);
     const listOld = (one: SiteSurvey): unknown[] =>
       listAbandonedInTheWay(one).map(({ name, born, lastWrite }) => [name, born, lastWrite]);
-    if (!isDeepStrictEqual([losses, listOld(survey)], [plan.losses, listOld(plan.survey)])) {
+    if (!isDeepStrictEqual([losses, listOld(survey)], [plan.losses, listOld(earlier)])) {
       throw changedSincePlan("what is lost");
     }
     await refuseAnsweringVms(context, site.model, survey, losses);

@@ -12,7 +12,8 @@ import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import type { VmMark } from "../../contract/vmMarks";
 import type { SurveyedMember } from "../../provider/commands/recover";
-import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
+import type { AbandonedController } from "../backups/cluster/lines";
+import type { WitnessBackups } from "../namesakes/witnesses";
 import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost } from "./cluster/survey";
 import { judgeFoundVms, listKnownMarks } from "../namesakes/identity";
@@ -39,7 +40,7 @@ export interface RecordedSite {
 }
 
 /** The site as it was read, with each VM that has the right name. */
-export interface SiteReading {
+export interface SiteReading extends WitnessBackups {
   /** The hosts with `forget: true`. */
   forgotten: string[];
   /** Those that have answered. */
@@ -51,8 +52,6 @@ export interface SiteReading {
   recorded: RecordedSite | undefined;
   /** Those on the hosts. */
   marks: VmMark[];
-  /** Those of the cluster that could be listed. */
-  backups: readonly ClusterBackupName[];
 }
 
 /** Its hosts and members lack the abandoned VMs. */
@@ -76,6 +75,10 @@ export interface SiteLosses {
 const clockOfSite = ({ hosts }: SiteReading): number =>
   Math.min(...hosts.map(({ clockSeconds }) => clockSeconds));
 
+/** Whether a host may have taken the successors of the VMs with it. */
+export const hasLostHost = ({ forgotten, hosts }: SiteReading): boolean =>
+  forgotten.length > 0 || hosts.some(({ hasRecords }) => !hasRecords);
+
 /** Tells the site's VMs from their namesakes. All further decisions see only the former. */
 export function leaveOutAbandonedVms(reading: SiteReading, choices: OwnerChoices): SiteSurvey {
   const { hosts, vms, members, recorded, marks, backups } = reading;
@@ -86,6 +89,7 @@ export function leaveOutAbandonedVms(reading: SiteReading, choices: OwnerChoices
     recorded: recorded?.identities,
     marks,
     backups,
+    hasUnlistedBackups: reading.hasUnlistedBackups === true && hasLostHost(reading),
     keep: choices.keep ?? [],
     abandon: choices.abandon ?? [],
     now: clockOfSite(reading),
@@ -125,8 +129,11 @@ export const listAbandonedControllers = ({ judged, members }: SiteSurvey): Aband
       members.some(({ name, role }) => name === one.name && isController(role)),
   );
 
-/** All known marks, and those of the VMs that this recovery makes anew or keeps. */
-export function listMarksOfRecovery(survey: SiteSurvey, { newVms }: SiteLosses): VmMark[] {
+/** All known marks, and those of the VMs that this recovery keeps, or replaces with `newVms`. */
+export function listMarksOfRecovery(
+  survey: SiteSurvey,
+  { newVms }: { newVms: readonly { name: string }[] },
+): VmMark[] {
   const at = clockOfSite(survey);
   // A VM can be absent while its volumes are there, for example after an interrupted recovery.
   const continued = listPlacedVms(survey).filter(({ verdict }) => verdict !== "abandoned");

@@ -113,9 +113,12 @@ async function observeDamage(
   state: StackState | undefined,
   options: RecoveryOptions & { scratch: string },
 ): Promise<Damage> {
-  const survey = await surveySite(context, site, state, options);
+  const record = await readRecoveryRecord(context);
+  // In a repeated command, these names would mean the new VMs. The marks tell of the old ones.
+  const abandon = (options.abandon ?? []).filter((vm) => !record?.lostVms.includes(vm));
+  const survey = await surveySite(context, site, state, { ...options, abandon });
   const losses = findSiteLosses(survey);
-  const damage = { survey, losses, record: await readRecoveryRecord(context), live: undefined };
+  const damage = { survey, losses, record, live: undefined };
   if (!survey.members.some(({ answers }) => answers)) return damage;
   const all = await listPersistentVolumes(context.pool.cluster().objects(context));
   const surveyed = await surveyAppVolumes(context, site.model, damage, all);

@@ -3,7 +3,7 @@ import { formatSnapshotTime } from "../../clients/k8up/history";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { describeClaimFate, describeUnknownClaims, describeUnusedData } from "./claimText";
-import { listPlacedVms } from "./losses";
+import { hasLostHost, listPlacedVms } from "./losses";
 import type { RecoveryPlan } from "./plan";
 import { describeJudgedVms } from "./vmText";
 
@@ -56,8 +56,7 @@ function headLines({ survey, losses, record }: RecoveryPlan): string[] {
         "state, stop here, and log in to that one.",
     );
   }
-  const hasLostHost = survey.forgotten.length + empty.length > 0;
-  lines.push(...describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost));
+  lines.push(...describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost(survey)));
   return lines.length > 0 ? lines : ["All hosts answer, but data is lost."];
 }
 

@@ -12,6 +12,7 @@ import { findAnsweringAddresses, surveyMembers } from "../../provider/commands/r
 import type { SurveyedMember } from "../../provider/commands/recover";
 import type { SiteModel } from "../../site/model";
 import { listBackupsAsWitnesses } from "../namesakes/witnesses";
+import type { WitnessBackups } from "../namesakes/witnesses";
 import { selectResources } from "../pulumi/resources";
 import type { SiteAccess } from "../stack/siteHosts";
 import { withRevealedSecrets } from "../stack/stack";
@@ -29,20 +30,24 @@ export const surveySiteMembers = (
   { vms }: SiteModel,
 ): Promise<SurveyedMember[]> => surveyMembers(context, k0sDataVolumes(vms));
 
-/** `backups`: those of an earlier survey. `scratch`: a private directory. */
-type SurveyOptions = OwnerChoices & { scratch: string; backups?: SiteReading["backups"] };
+/** `scratch`: a private directory. `earlier`: a survey whose list of backups still holds. */
+type SurveyOptions = OwnerChoices & { scratch: string; earlier?: WitnessBackups };
 
 /** Throws if a host is silent. */
 export async function surveySite(
   context: Context,
   site: SiteAccess,
   state: StackState | undefined,
-  { lostDisk = [], keep = [], abandon = [], scratch, backups }: SurveyOptions,
+  { lostDisk = [], keep = [], abandon = [], scratch, earlier }: SurveyOptions,
 ): Promise<SiteSurvey> {
   const reading = await readSite(context, site, state);
-  const listed =
-    backups ?? (isAsRecorded(reading) ? [] : await listBackupsAsWitnesses(context, site, scratch));
-  return leaveOutAbandonedVms({ ...reading, backups: listed }, { lostDisk, keep, abandon });
+  const isNeeded = earlier === undefined && !isAsRecorded(reading);
+  const listed = isNeeded ? await listBackupsAsWitnesses(context, site, scratch) : earlier;
+  const { backups = [], hasUnlistedBackups = false } = listed ?? {};
+  return leaveOutAbandonedVms(
+    { ...reading, backups, hasUnlistedBackups },
+    { lostDisk, keep, abandon },
+  );
 }
 
 /** Whether each host of the state has its VMs. Then no namesake can have taken the place of one. */

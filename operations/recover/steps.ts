@@ -29,7 +29,7 @@ import type { RecoveryPlan } from "./plan";
 import { isRecordRecent } from "./record";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
-import { markVmsInCluster, setAbandonedVmsAside } from "./vmSteps";
+import { markJudgedVms, markReplacedVms, setAbandonedVmsAside } from "./vmSteps";
 
 const APPS_SECONDS = 300;
 
@@ -46,6 +46,7 @@ export async function carryOutRecovery(
 ): Promise<RecoveryOutcome> {
   const recovery: Recovery = { ...site, plan, record: buildRecord(plan), onStart };
 
+  await markJudgedVms(recovery);
   await recordBeginning(recovery);
   await setAbandonedVmsAside(recovery);
   const state = await removeLossesFromState(recovery);
@@ -55,7 +56,7 @@ export async function carryOutRecovery(
   }
   await clearLostMembers(recovery);
   await deployWithoutData(recovery);
-  await markVmsInCluster(recovery);
+  await markReplacedVms(recovery);
   const failed = await giveClaimsTheirData(recovery);
   const missing = await findDataStillMissing(recovery, failed);
   const areAppsReady = missing.claims.length === 0 && (await awaitApps(recovery));

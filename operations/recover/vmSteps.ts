@@ -7,8 +7,12 @@ import {
   parseVmMarks,
 } from "../../contract/vmMarks";
 import { patchObject } from "../../clients/kube/volumes";
-import { writeVmMarks } from "../../observation/recoveryRecord";
+import type { VmMark } from "../../contract/vmMarks";
+import { readVmMarks, writeVmMarks } from "../../observation/recoveryRecord";
 import { setAbandonedVmAside } from "../../provider/commands/recover";
+import type { Context } from "../../provider/lifecycle/resource";
+import { lastOwnBackupSeconds } from "../backups/cluster/lines";
+import { findVmsOnHosts } from "../namesakes/witnesses";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
 import { listAbandonedInTheWay, listMarksOfRecovery } from "./losses";
@@ -16,41 +20,56 @@ import type { Recovery } from "./runs";
 
 const MARKED_NAMESPACE = "/api/v1/namespaces/kube-system";
 
-/** The marks come first, so that a repeated run judges the rest of a VM in the same way. */
+/** These marks come before any change, so that a repeated run judges the VMs in the same way. */
+export function markJudgedVms(recovery: Recovery): Promise<void> {
+  const { survey } = recovery.plan;
+  const marks = listMarksOfRecovery(survey, { newVms: listAbandonedInTheWay(survey) });
+  return withSiteHosts(recovery, (context) => writeVmMarks(context, marks));
+}
+
 export function setAbandonedVmsAside(recovery: Recovery): Promise<void> {
-  const { survey, losses } = recovery.plan;
+  const { survey } = recovery.plan;
   return withSiteHosts(recovery, async (context) => {
-    await writeVmMarks(context, listMarksOfRecovery(survey, losses));
     for (const vm of listAbandonedInTheWay(survey)) {
-      await setAbandonedVmAside(context, vm);
+      await setAbandonedVmAside(context, { ...vm, until: lastOwnBackupSeconds(vm) });
       recovery.terminal.print(`The disks of the old ${vm.name} are set aside on ${vm.host}.`);
     }
   });
 }
 
+/** A lost VM is marked only when its successor exists. Until then, its host may still return. */
+export function markReplacedVms(recovery: Recovery): Promise<void> {
+  const { model, record } = recovery;
+  return withSiteHosts(recovery, async (context) => {
+    const successors = (await findVmsOnHosts(context, [])).filter(
+      ({ name, host }) =>
+        record.lostVms.includes(name) &&
+        model.vms.some((vm) => vm.name === name && vm.hypervisor === host),
+    );
+    const marks = await readVmMarks(context);
+    marks.push(...successors.map(({ name, born }) => ({ vm: name, at: born })));
+    await writeVmMarks(context, marks);
+    if (model.cluster === undefined || marks.length === 0) return;
+    await withClusterApi(context, "the marks of the VMs", () => markCluster(context, marks));
+  });
+}
+
 /**
- * Gives the cluster the marks, which its backups then take to the bucket. If the owner has kept an
- * abandoned controller, its cluster becomes the latest line, as after a restore.
+ * The backups of the cluster take its marks to the bucket. If the owner has kept a controller, its
+ * cluster becomes the latest line, as after a restore.
  */
-export async function markVmsInCluster(recovery: Recovery): Promise<void> {
-  const { survey, losses } = recovery.plan;
-  const marks = listMarksOfRecovery(survey, losses);
-  if (survey.members.length === 0 || marks.length === 0) return;
+async function markCluster(context: Context, marks: readonly VmMark[]): Promise<void> {
+  const cluster = context.pool.cluster();
+  const objects = cluster.objects(context);
   const keptAt = marks
-    .filter(({ born }) => born !== undefined)
-    .filter(({ vm }) => survey.members.some(({ name, role }) => name === vm && isController(role)))
+    .filter(({ vm, born }) => born !== undefined && isController(cluster.config.members[vm]?.role))
     .map(({ at }) => at);
-  await withSiteHosts(recovery, (context) =>
-    withClusterApi(context, "the marks of the VMs", async () => {
-      const objects = context.pool.cluster().objects(context);
-      const before = (await objects.get(MARKED_NAMESPACE))?.metadata.annotations ?? {};
-      const all = [...parseVmMarks(before[VM_MARKS_ANNOTATION] ?? ""), ...marks];
-      const since = Math.max(Number(before[CLUSTER_RESTORED_ANNOTATION]) || 0, ...keptAt);
-      const annotations = {
-        [VM_MARKS_ANNOTATION]: formatVmMarks(all),
-        ...(since > 0 && { [CLUSTER_RESTORED_ANNOTATION]: String(since) }),
-      };
-      await patchObject(objects, MARKED_NAMESPACE, { metadata: { annotations } });
-    }),
-  );
+  const before = (await objects.get(MARKED_NAMESPACE))?.metadata.annotations ?? {};
+  const all = [...parseVmMarks(before[VM_MARKS_ANNOTATION] ?? ""), ...marks];
+  const since = Math.max(Number(before[CLUSTER_RESTORED_ANNOTATION]) || 0, ...keptAt);
+  const annotations = {
+    [VM_MARKS_ANNOTATION]: formatVmMarks(all),
+    ...(since > 0 && { [CLUSTER_RESTORED_ANNOTATION]: String(since) }),
+  };
+  await patchObject(objects, MARKED_NAMESPACE, { metadata: { annotations } });
 }

@@ -16,11 +16,12 @@ export interface OwnerChoices {
 
 const REASONS: Record<VmWitness, string> = {
   birth: "somebody keeps it from starting, as on a host that came back after a recovery",
-  state: "the state has a later VM of that name on another host",
+  state: "the state has a later VM of that name on another machine",
   mark: "an earlier recovery has replaced it",
   namesake: "another host has a later VM of that name",
   neighbour: "the site has abandoned another VM of that host",
   bucket: "the bucket has a later cluster",
+  unread: "the backups that could tell were not read",
   owner: "you have said so",
 };
 

@@ -64,12 +64,12 @@ export function surveyMembers(
 }
 
 /**
- * Uninstalls a stopped VM, and gives its images other names. `since`: when it was abandoned, in
- * seconds since the epoch.
+ * Uninstalls a stopped VM, and gives its images other names, and also the backups that it has made
+ * between `since` and `until`. Those are seconds since the epoch.
  */
 export async function setAbandonedVmAside(
   context: Context,
-  { name, host, since }: { name: string; host: string; since: number },
+  { name, host, since, until }: { name: string; host: string; since: number; until: number },
 ): Promise<void> {
   const { cluster } = context.pool.config;
   const client = context.pool.get(host);
@@ -78,11 +78,15 @@ export async function setAbandonedVmAside(
     name,
     stack: recordUrnPrefix(context.urn),
     cluster: cluster && isController(cluster.members[name]?.role) ? cluster.name : "",
-    since: `${new Date(since * 1000).toISOString().replace(/[-:]|\.\d+/g, "")}.tar.gz.age`,
+    since: backupNameAt(since),
+    until: backupNameAt(until),
   };
   const operation = { script: "microvm-abandon", machineId, parameters, seconds: ABANDON_SECONDS };
   await retryWhileLate(context, () => client.operate(context, operation));
 }
+
+const backupNameAt = (seconds: number): string =>
+  `${new Date(seconds * 1000).toISOString().replace(/[-:]|\.\d+/g, "")}.tar.gz.age`;
 
 /** Those of the addresses that answer in the networks of a host. */
 export async function findAnsweringAddresses(

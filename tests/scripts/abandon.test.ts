@@ -14,8 +14,9 @@ import { IMAGE } from "./remedies/site";
 
 const prefix = "urn:pulumi:lab::model::";
 const SINCE = Date.UTC(2027, 0, 10) / 1000;
+const UNTIL = Date.UTC(2027, 0, 12) / 1000;
 const BACKUPS = ["state/backups/lab", "microvms/kc1/etc/pulumi-microvm/backups"];
-const [EARLIER, LATER] = ["20270109T000000Z.tar.gz.age", "20270111T000000Z.tar.gz.age"];
+const [EARLIER, OWN, COPY] = ["09", "11", "13"].map((day) => `202701${day}T000000Z.tar.gz.age`);
 
 useMovedVm();
 
@@ -34,7 +35,9 @@ function asCommand<T>(work: (context: Context) => Promise<T>): Promise<T> {
 const readHv1 = () => asCommand((context) => context.pool.get("hv1").read(context));
 const findVms = async () => listFoundVms("hv1", await readHv1(), { urn: prefix, running: ["kc1"] });
 const setAside = () =>
-  asCommand((context) => setAbandonedVmAside(context, { name: "kc1", host: "hv1", since: SINCE }));
+  asCommand((context) =>
+    setAbandonedVmAside(context, { name: "kc1", host: "hv1", since: SINCE, until: UNTIL }),
+  );
 const hasOldData = (image: string) => fs.readFileSync(image, "latin1").includes("precious");
 
 async function expectOnlySetAside() {
@@ -42,7 +45,7 @@ async function expectOnlySetAside() {
   const [old, ...more] = listOutdatedImages(await readHv1());
   expect([old.isAbandoned, hasOldData(hv1.moved(old.path)), more]).toEqual([true, true, []]);
   for (const directory of BACKUPS) {
-    expect(fs.readdirSync(hv1.path(directory))).toEqual([EARLIER, `${LATER}.abandoned`]);
+    expect(fs.readdirSync(hv1.path(directory))).toEqual([EARLIER, `${OWN}.abandoned`, COPY]);
   }
 }
 
@@ -50,7 +53,7 @@ async function stopWithBackups() {
   await stack.up(siteWith("hv1", undefined, false));
   for (const directory of BACKUPS) {
     fs.mkdirSync(hv1.path(directory), { recursive: true });
-    for (const name of [EARLIER, LATER]) hv1.write(`${directory}/${name}`, name);
+    for (const name of [EARLIER, OWN, COPY]) hv1.write(`${directory}/${name}`, name);
   }
 }
 

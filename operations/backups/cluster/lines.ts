@@ -24,11 +24,19 @@ export interface ClusterBackupName {
   host?: string;
 }
 
-/** `since`: in seconds since the epoch. */
+/** Times are seconds since the epoch. */
 export interface AbandonedController {
   host: string;
   since: number;
+  lastWrite: number;
 }
+
+/** A guest writes to its image only now and then. */
+const WRITE_BACK_SECONDS = 60;
+
+/** Later backups on its host are copies of those of the site, which has used the host again. */
+export const lastOwnBackupSeconds = ({ lastWrite }: AbandonedController): number =>
+  lastWrite + WRITE_BACK_SECONDS;
 
 /** `since`: in seconds since the epoch. Of a new cluster, only its first backup is known. */
 export interface ClusterLine {
@@ -59,7 +67,10 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   abandoned: readonly AbandonedController[] = [],
 ): { own: T[]; remark?: string } {
   const apart = listed.filter(({ name, host }) =>
-    abandoned.some((one) => one.host === host && clusterBackupSeconds(name) > one.since),
+    abandoned.some((one) => {
+      const made = clusterBackupSeconds(name);
+      return one.host === host && made > one.since && made <= lastOwnBackupSeconds(one);
+    }),
   );
   const all = listed.filter((one) => !apart.includes(one));
   const clusters = listStoredClusters(all);
@@ -74,8 +85,7 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   const newest = all[0]?.name ?? "";
   const newestOwn = own[0]?.name ?? "";
   if (newest === newestOwn) return { own, ...offerLaterCluster(all, clusters) };
-  // With its controller abandoned, the replaced cluster is known not to be the site's.
-  if (abandoned.length === 0 && madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
+  if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
       "the store has backups of two clusters: a restored one, and the one that it has replaced",
       `For the restored one, add: --backup ${newestOwn}\n  For the other: --backup ${newest}`,

@@ -91,6 +91,25 @@ export async function refuseUnstatedMove(
   );
 }
 
+/**
+ * Throws if the state has a volume on a forgotten host, and another host has a VM of that name. No
+ * move has begun from that state, so this VM can be an abandoned one.
+ */
+export function refuseUnprovenArrival(
+  { pool }: Context,
+  vm: string,
+  { host, isFound, move }: VmPlace,
+  recordedHost: string | undefined,
+): void {
+  if (!isFound || move !== undefined || recordedHost === undefined) return;
+  if (pool.closed(pool.nameOf(recordedHost)) !== "forgotten") return;
+  throw new ProviderError(
+    "data-loss",
+    `${recordedHost} has forget: true, and the ${vm} on ${host} may be an older VM of that name`,
+    `Remove movedFrom of ${vm}. Then let this command decide: ${ownCommand("recover")}`,
+  );
+}
+
 function outdatedCopyError(
   name: string,
   { host, facts }: VmPlace,

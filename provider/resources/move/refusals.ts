@@ -136,12 +136,7 @@ async function refuseNamesake(
   from: string,
   to: string,
 ): Promise<void> {
-  if (context.pool.closed(from) !== undefined) {
-    // Only the record of a move proves that the VM has come from there.
-    if (vmMoveRecord(await context.pool.get(to).read(context), vm) !== undefined) return;
-    const why = `${from} has forget: true, and the ${vm} on ${to} may be an older VM of that name`;
-    throw refusal(vm, why, FORGOTTEN_HOST_REMEDY);
-  }
+  if (context.pool.closed(from) !== undefined) return;
   const facts = await context.pool.get(from).read(context);
   const phase = vmMoveRecord(facts, vm)?.phase;
   if (phase === "left" || phase === "arriving" || !hasVmInService(facts, vm, context)) return;

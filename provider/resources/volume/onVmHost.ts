@@ -1,6 +1,12 @@
 /** A volume is on the host of its VM. Before a move, it is read and changed on the source. */
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
-import { findVmPlace, inputsAtPlace, movedFromOutput, refuseUnstatedMove } from "../move/place";
+import {
+  findVmPlace,
+  inputsAtPlace,
+  movedFromOutput,
+  refuseUnprovenArrival,
+  refuseUnstatedMove,
+} from "../move/place";
 import type { VmDestination } from "../move/place";
 import type { Inputs, State } from "./state";
 
@@ -25,10 +31,11 @@ export function onHostOfVm(volume: Definition): Definition {
       const state = await volume.observe(context, inputsAtPlace(wanted, place), recorded, before);
       return state && { ...state, ...movedFromOutput(place, wanted) };
     },
-    async refuse(context, wanted, observed, ...earlier) {
+    async refuse(context, wanted, observed, recorded, before) {
       const place = await findVmPlace(context, destination(wanted), observed);
       await refuseUnstatedMove(context, destination(wanted), place);
-      await volume.refuse?.(context, inputsAtPlace(wanted, place), observed, ...earlier);
+      refuseUnprovenArrival(context, wanted.vm, place, before?.host);
+      await volume.refuse?.(context, inputsAtPlace(wanted, place), observed, recorded, before);
     },
     async foresee(context, change) {
       const inputs = await located(context, change.inputs, change.observed);

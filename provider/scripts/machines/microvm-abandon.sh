@@ -2,7 +2,7 @@
 # Makes room for a new VM of the name of an abandoned one. Its images stay beside their former
 # paths, as those of a VM that has moved back: move-target.sh. Its /etc share stays in use. p_name
 # p_cluster: empty unless it is a controller
-# p_since: the name of a backup from the time when it was abandoned
+# p_since p_until: names of backups, from when it was abandoned and from when it has last run
 
 # read_image RECORD: sets `image` to its path, and `file` to its name.
 read_image() {
@@ -31,12 +31,12 @@ require_stack() {
     fail owned "$1 belongs to $(urn_of "$1"); nothing was changed"
 }
 
-# Later backups in the current directory are those of the abandoned cluster. Under their names, they
-# would pass for the newest ones of the site.
-rename_later_backups() {
+# Under their names, the backups of the abandoned cluster would pass for the newest of the site. A
+# host that is in use again also has later ones, which are copies of those of the site.
+rename_own_backups() {
   for found in *.tar.gz.age; do
-    is_backup "$found" || continue
-    [ "$(printf '%s\n' "$found" "$p_since" | sort | tail -n 1)" != "$p_since" ] || continue
+    if ! is_backup "$found" || [ "$found" = "$p_since" ]; then continue; fi
+    printf '%s\n' "$p_since" "$found" "$p_until" | sort -c 2>/dev/null || continue
     mv -nT "./$found" "./$found.abandoned"
   done
 }
@@ -45,12 +45,12 @@ set_backups_aside() {
   [ -n "$p_cluster" ] || return 0
   if [ -d "$STATE/backups/$p_cluster" ]; then
     cd "$STATE/backups/$p_cluster"
-    rename_later_backups
+    rename_own_backups
   fi
   [ -d "$directory/etc/pulumi-microvm/backups" ] || return 0
   cd "$MICROVMS"
   for part in "$p_name" etc pulumi-microvm backups; do enter "$part"; done
-  rename_later_backups
+  rename_own_backups
 }
 
 # The name comes from the time of the record, so that a repeated run finds the same one.

@@ -22,15 +22,23 @@ const RESTORED = `uid.${day(10)}`;
 
 interface Case extends Partial<SiteReading> {
   vm?: Partial<FoundVm>;
-  /** The host that the state has for both VMs, and since which day. */
-  state?: [string, number];
+  /** The host that the state has for both VMs, since which day, and its machine. */
+  state?: [string, number, string?];
   choices?: OwnerChoices;
 }
 
 /** On day 20, hv2 is lost, and hv1 has a kc1 and a kw1 of day 1, which have last run on day 5. */
 function survey({ vm, state, choices = {}, ...more }: Case) {
   const stopped = { isRunning: false, isLive: false, isKeptOff: false };
-  const disks = { host: "hv1", born: day(1), lastWrite: day(5), images: [], ...stopped, ...vm };
+  const disks = {
+    host: "hv1",
+    machineId: "1",
+    born: day(1),
+    lastWrite: day(5),
+    images: [],
+    ...stopped,
+    ...vm,
+  };
   const ofEach = <T>(value: T) => Object.fromEntries(NAMES.map((name) => [name, value]));
   const host = { name: "hv1", machineId: "1", clockSeconds: day(20), hasRecords: true };
   const found = NAMES.map((name) => ({ ...disks, name }));
@@ -45,7 +53,7 @@ function survey({ vm, state, choices = {}, ...more }: Case) {
     recorded: state && {
       hosts: {},
       vms: ofEach(state[0]),
-      identities: ofEach({ hosts: [state[0]], since: day(state[1]) }),
+      identities: ofEach({ hosts: [state[0]], since: day(state[1]), machineId: state[2] }),
       controllers: ["kc1"],
       caFingerprint: "AB",
     },
@@ -107,6 +115,16 @@ test.each<[string, Case, string]>([
   ["a state has them, but they are kept off", { state: ["hv1", 1], vm: KEPT_OFF }, "assumed"],
   ["a mark has kept them, but they are kept off", { marks: KEPT_MARKS, vm: KEPT_OFF }, "doubtful"],
   ["another cluster has made its first backup later", { backups: TWO_UIDS }, "doubtful"],
+  [
+    "they run as the state has them, and a trial has left marks",
+    { state: ["hv1", 1], backups: MARKED, vm: { isRunning: true, isLive: true } },
+    "doubtful",
+  ],
+  ["a spare has had the name of their host", { state: ["hv1", 12, "spare"] }, "doubtful"],
+  ["the same, with marks", { state: ["hv1", 12, "spare"], backups: MARKED }, "abandoned"],
+  ["their host has a new installation", { state: ["hv1", 1, "former"] }, "own"],
+  ["the bucket was not read", { hasUnlistedBackups: true }, "doubtful"],
+  ["the same, without a lost host", { hasUnlistedBackups: true, forgotten: [] }, "assumed"],
   ["the owner keeps them", { backups: MARKED, choices: { keep: NAMES } }, "own"],
   ["the owner abandons them", { state: ["hv1", 1], choices: { abandon: NAMES } }, "abandoned"],
 ])("the VMs on hv1, if %s", (_, one, verdict) => {
@@ -179,7 +197,10 @@ test("the marks of a recovery hold without the owner's word and the state", () =
 
 test("the later backups of an abandoned cluster are passed over, also on its host", () => {
   const all = [onHost(16), onHost(12), { name: backupOf(12), identity: "uid" }, ...UNMARKED];
-  expect(chooseClusterLine(all, [{ host: "hv1", since: day(10) }]).own).toEqual(UNMARKED);
+  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
+  expect(chooseClusterLine(all, abandoned).own).toEqual(UNMARKED);
+  // The site has used the host again, and has copied a backup there.
+  expect(chooseClusterLine([onHost(18), ...all], abandoned).own[0]).toEqual(onHost(18));
 });
 
 test("a new cluster replaces the one that was there first, but not a later one", () => {
