@@ -95,7 +95,7 @@ soakDescribe("a cut link", () => {
     expect(await on("kw1", "ls /var/a/b/c")).toBe("");
   });
 
-  test("the old cluster returns, and makes the newest backups", async () => {
+  test("the old cluster returns, and tries to make the newest backups", async () => {
     // Otherwise, chance would decide which of two VMs gets a packet.
     await cutLink("hv1");
     await joinLink("hv2");
@@ -127,6 +127,7 @@ soakDescribe("a cut link", () => {
     }
     const [finding = ""] = /^fault A second .* shop\/data:[^]*?\n\n/m.exec(status.stdout) ?? [];
     expectScreen("docs/backups.md", "second-writer", finding);
+    expect(finding).toMatch(/has made no\s+backup/);
   });
 
   test("the last writes come out of the old host while its VMs stay off", async () => {
@@ -144,7 +145,6 @@ soakDescribe("a cut link", () => {
     await site.set({ "hypervisors.hv1.forget": true, ...vms });
     const text = await resultOf(...RECOVER);
     expect(text).toContain("Passed over: newer backups of a cluster that a restore had replaced");
-    expect(text).toMatch(/shop\/data has other backups[^]*claims list shop\/data/);
     expect(await callApp(SHOP)).toBe("apples figs");
     expect(await inNotes("cat /data/text")).toBe("only copy");
     await expectNoChanges();

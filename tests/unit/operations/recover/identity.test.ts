@@ -211,7 +211,9 @@ test("a new cluster replaces the one that was there first, but not a later one",
 
 test("the host of an abandoned controller vouches for no backup", () => {
   const both = [onHost(12), made("uid", 12)];
-  const abandonedSince = (number: number) => [{ host: "hv1", since: day(number) }];
+  const abandonedSince = (number: number) => [
+    { host: "hv1", since: day(number), lastWrite: day(16) },
+  ];
   expect(chooseClusterLine([...both, ...UNMARKED], abandonedSince(15)).own).toEqual(UNMARKED);
   const successor = { ...made("new", 11), marks: MARKS };
   expect(chooseClusterLine([...both, successor], abandonedSince(10)).own).toEqual([successor]);

@@ -134,7 +134,11 @@ export class Recovery {
     for (let attempt = 0; attempt < 10; attempt++) {
       const reading = readSite(view);
       const backups = isAsRecorded(reading) ? [] : listClusterBackups(view);
-      const survey = this.decisions.survey({ ...reading, backups }, this.choices);
+      const hasUnlistedBackups = !view.isBucketOpen && !isAsRecorded(reading);
+      const survey = this.decisions.survey(
+        { ...reading, backups, hasUnlistedBackups },
+        this.choices,
+      );
       const verdicts = survey.judged.map((one) => `${one.name}@${one.host} ${one.verdict}`);
       report.log.push(`  ${verdicts.join(", ")}`);
       report.faults.push(...judgeVerdicts(view, survey));
@@ -310,7 +314,7 @@ export class Recovery {
     this.world.reconcile();
   }
 
-  /** As in operations/recover/vms/steps.ts. */
+  /** As in operations/recover/vmSteps.ts. */
   private markVmsInCluster({ survey, losses }: MachinePlan) {
     const { cluster, hasEarlierRelease } = this.world;
     if (hasEarlierRelease) return;

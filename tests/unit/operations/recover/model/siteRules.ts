@@ -2,7 +2,8 @@
  * The rules for VMs and the cluster. They use the truth of the world, and no code of the product.
  *
  * - The site's own VM is never set aside.
- * - If a record shows that a VM is abandoned, the plan knows it without a question.
+ * - If a record shows that a VM is abandoned, the plan knows it without a question. It may ask if
+ *   the VM runs as the state has it: a trial of `recover` leaves the same facts.
  * - Any other abandoned VM is not taken in silence: the plan asks, or says what it assumes.
  * - The cluster gets the newest backup of the real line.
  */
@@ -53,7 +54,9 @@ export function judgeVerdicts(view: View, { hosts, judged }: SiteSurvey): string
     if (world.isOwn(vm)) return counts ? [] : "sets a real survivor aside";
     if (!counts || !isSuccessorRecorded(vm, view)) return [];
     const one = judged.find(({ name, host }) => name === vm.name && host === vm.host.name);
-    return one?.verdict === "doubtful" ? "asks what a record shows" : TAKES_ABANDONED_VM;
+    if (one?.verdict !== "doubtful") return TAKES_ABANDONED_VM;
+    const looksInUse = one.isRunning && view.state?.vms[vm.name]?.host === vm.host.name;
+    return looksInUse ? [] : "asks what a record shows";
   });
 }
 
