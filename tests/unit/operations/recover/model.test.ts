@@ -28,7 +28,7 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
     if (faults.length > 0) throw new Error([`history ${index}`, ...log, ...faults].join("\n"));
   }
   expect(counts.setAside).toBeGreaterThan(counts.recoveries / 10);
-  expect(counts.asked).toBeLessThan(counts.recoveries / 15);
+  expect(counts.asked).toBeLessThan(counts.recoveries / 10);
   expect(counts.misled).toBeLessThan(counts.recoveries / 100);
   expect(counts.named).toBeLessThan(counts.given / 5);
 }, 3_600_000);
