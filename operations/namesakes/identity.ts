@@ -46,6 +46,8 @@ interface Sighting {
   at: number;
   /** Whether the site had this VM then. Undefined: the witness cannot tell. */
   isThisVm: boolean | undefined;
+  /** Its time is that of a first backup, which a cluster can make long after its own end. */
+  isGuess?: boolean;
 }
 
 export interface JudgedVm extends FoundVm {
@@ -73,7 +75,8 @@ function judgeVm(vm: FoundVm, sightings: readonly Sighting[], evidence: VmEviden
   const lastOwn = all.findLastIndex(({ isThisVm }) => isThisVm === true);
   const later = all.slice(lastOwn + 1);
   const against = later.filter(({ isThisVm }) => isThisVm === false).map((one) => one.witness);
-  const since = later[0]?.at ?? evidence.now;
+  const dated = later.find(({ witness, isGuess }) => !isGuess && witness !== "owner");
+  const since = (dated ?? later[0])?.at ?? evidence.now;
   const opponent = against.at(-1);
   if (opponent !== undefined) {
     // A trial of `recover` leaves the same traces in the bucket, and a rename can inherit a mark.
@@ -198,10 +201,16 @@ function askBucket(vm: FoundVm, evidence: VmEvidence, line: ClusterLine): Sighti
     ({ name, born }) => !listMarks(name, evidence).some(({ at }) => at > born),
   );
   if (unmarked.length === 0) return [];
+  const doubt: Sighting = {
+    witness: "bucket",
+    at: line.since,
+    isThisVm: undefined,
+    isGuess: !line.isRestored,
+  };
   if (hasRunApart || unmarked.some(({ lastWrite }) => lastWrite < line.since)) {
     // An abandoned cluster can make its first backup after that of its successor.
-    return [{ witness: "bucket", at: line.since, isThisVm: line.isRestored ? false : undefined }];
+    return [line.isRestored ? { ...doubt, isThisVm: false } : doubt];
   }
   const hasSurvived = onHosts.some(({ name }) => inBucket(name) === line.identity);
-  return hasSurvived ? [] : [{ witness: "bucket", at: line.since, isThisVm: undefined }];
+  return hasSurvived ? [] : [doubt];
 }

@@ -142,7 +142,8 @@ function isStepToContinue(step: ClaimRecovery, one: ClaimCase): boolean {
   if (step.action === "adopt" && !directories.some(({ volume }) => volume === step.volume)) {
     return false;
   }
-  if (step.action === "empty" && volumes.some(mayHaveData)) return false;
+  const mayHaveBackup = one.facts.unopened.includes(namespaceIn(one.claim));
+  if (step.action === "empty" && (mayHaveBackup || volumes.some(mayHaveData))) return false;
   if (bound === undefined) return true;
   if (bound.data === "gone") return bound.name === step.lostVolume && !isOvertaken(step, one);
   const isMadeSince = bound.since >= recovery.since;

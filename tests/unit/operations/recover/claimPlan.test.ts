@@ -198,6 +198,15 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     },
     { action: "restore" },
   ],
+  [
+    "was to start empty in that run, and whose backups are now not opened",
+    {
+      ...open("continued", { claim, action: "empty", isSearched: true, lostVolume: "pvc-1" }),
+      ...NO_BACKUPS,
+      unopened: ["shop"],
+    },
+    { doubt: "backups not opened" },
+  ],
   ["is lost again", open("continued", { ...RESTORE, lostVolume: "pvc-0" }), { snapshot: "day-3" }],
   [
     "an abandoned recovery has left empty",

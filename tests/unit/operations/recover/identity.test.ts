@@ -136,6 +136,11 @@ test.each<[string, Case, string]>([
   expect([newVms.length, isClusterLost]).toEqual([isLost ? 2 : 0, isLost]);
 });
 
+test("the first backup of another cluster does not date the end of a VM", () => {
+  const [kc1] = survey({ state: ["hv2", 15], backups: TWO_UIDS }).judged;
+  expect(kc1).toMatchObject({ verdict: "abandoned", since: day(15) });
+});
+
 test("an abandoned VM casts doubt on the others of its host", () => {
   const { judged } = survey({ state: ["hv1", 1], marks: [{ vm: "kc1", at: day(10) }] });
   expect(judged.map(({ verdict }) => verdict)).toEqual(["abandoned", "doubtful"]);

@@ -26,7 +26,10 @@ function isSuccessorRecorded({ name, host, born }: Vm, view: View): boolean {
 }
 
 /** By each mark within reach, the site's VM of this name is not older than that time. */
-function listMarkedTimes(name: string, { world, isBucketOpen }: View): number[] {
+function listMarkedTimes(
+  name: string,
+  { world, isBucketOpen }: Pick<View, "world" | "isBucketOpen">,
+): number[] {
   const clusters = isBucketOpen ? world.bucket.map(({ cluster }) => cluster) : [];
   return [...world.openHosts, ...clusters]
     .flatMap(({ marks }) => marks.split(","))
@@ -35,10 +38,14 @@ function listMarkedTimes(name: string, { world, isBucketOpen }: View): number[] 
 }
 
 /** Whether the bucket has a cluster that has begun after the one of this VM's host. */
-function isSuccessorInBucket({ host }: Vm, { world, isBucketOpen }: View): boolean {
+function isSuccessorInBucket({ host, born }: Vm, { world, isBucketOpen }: View): boolean {
   const old = host.vms.kc1;
   if (!isBucketOpen || old?.cluster === undefined || world.isOwn(old)) return false;
   const { began, uid } = old.cluster;
+  // The host can have been used again since. Then the end of its controller is not that of this VM.
+  if (listMarkedTimes("kc1", { world, isBucketOpen }).some((at) => at > old.born && at < born)) {
+    return false;
+  }
   // A new cluster has no time of birth. It is the later one only beside backups of the former.
   const hasFormer = world.bucket.some(({ cluster, isReal }) => isReal && cluster.uid === uid);
   return world.bucket.some(
