@@ -11,7 +11,7 @@
  * later. Neither would a mark of March count against a kw1 that was made in June.
  */
 import type { VmMark } from "../../contract/vmMarks";
-import { findLatestClusterLine, clusterBackupSeconds } from "../backups/cluster/lines";
+import { listLatestClusterLines, clusterBackupSeconds } from "../backups/cluster/lines";
 import type { ClusterBackupName, ClusterLine } from "../backups/cluster/lines";
 import type { FoundVm, RecordedVm } from "./survey";
 
@@ -46,7 +46,7 @@ interface Sighting {
   at: number;
   /** Whether the site had this VM then. Undefined: the witness cannot tell. */
   isThisVm: boolean | undefined;
-  /** Its time is that of a first backup, which a cluster can make long after its own end. */
+  /** Its time does not prove when the site has left this VM, so no backup is distrusted by it. */
   isGuess?: boolean;
 }
 
@@ -59,9 +59,9 @@ export interface JudgedVm extends FoundVm {
 }
 
 export function judgeFoundVms(evidence: VmEvidence): JudgedVm[] {
-  const line = findLatestClusterLine(evidence.backups);
+  const lines = listLatestClusterLines(evidence.backups);
   const alone = evidence.found.map((vm) => {
-    const sightings = listSightings(vm, evidence, line);
+    const sightings = listSightings(vm, evidence, lines);
     return { sightings, judged: judgeVm(vm, sightings, evidence) };
   });
   const all = alone.map(({ judged }) => judged);
@@ -76,7 +76,7 @@ function judgeVm(vm: FoundVm, sightings: readonly Sighting[], evidence: VmEviden
   const later = all.slice(lastOwn + 1);
   const against = later.filter(({ isThisVm }) => isThisVm === false).map((one) => one.witness);
   const dated = later.find(({ witness, isGuess }) => !isGuess && witness !== "owner");
-  const since = (dated ?? later[0])?.at ?? evidence.now;
+  const since = dated?.at ?? evidence.now;
   const opponent = against.at(-1);
   if (opponent !== undefined) {
     // A trial of `recover` leaves the same traces in the bucket, and a rename can inherit a mark.
@@ -115,13 +115,13 @@ const askNeighbours = ({ name, host }: FoundVm, all: readonly JudgedVm[]): Sight
   all
     .filter((one) => one.host === host && one.name !== name)
     .filter(({ verdict, witness }) => verdict === "abandoned" && witness !== "owner")
-    .map(({ since }) => ({ witness: "neighbour", at: since, isThisVm: undefined }));
+    .map(({ since }) => ({ witness: "neighbour", at: since, isThisVm: undefined, isGuess: true }));
 
 /** Of two at the same time, the one that is listed later counts. */
 function listSightings(
   vm: FoundVm,
   evidence: VmEvidence,
-  line: ClusterLine | undefined,
+  lines: readonly ClusterLine[],
 ): Sighting[] {
   const namesakes = evidence.found.filter(({ name, host }) => name === vm.name && host !== vm.host);
   return [
@@ -133,7 +133,7 @@ function listSightings(
     { witness: "birth", at: vm.born, isThisVm: true },
     ...namesakes.map(({ born }): Sighting => ({ witness: "namesake", at: born, isThisVm: false })),
     ...askState(vm, evidence),
-    ...(line ? askBucket(vm, evidence, line) : []),
+    ...lines.flatMap((line, index) => askBucket(vm, evidence, line, index === 0)),
     ...askOwner(vm, evidence),
   ];
 }
@@ -170,19 +170,24 @@ function askState(found: FoundVm, evidence: VmEvidence): Sighting[] {
 }
 
 function askOwner({ name, host }: FoundVm, evidence: VmEvidence): Sighting[] {
-  const { keep, abandon, placed, now } = evidence;
+  const { keep, abandon, placed } = evidence;
   const isPlacedHere = placed[name] === host;
   // The owner's word also holds against a clock that was ahead.
   if (keep.includes(name)) return [{ witness: "owner", at: Infinity, isThisVm: isPlacedHere }];
   if (!abandon.includes(name) || !isPlacedHere) return [];
-  return [now, Infinity].map((at) => ({ witness: "owner", at, isThisVm: false }));
+  return [{ witness: "owner", at: Infinity, isThisVm: false }];
 }
 
 /**
  * Earlier releases have left no marks, but the bucket shows when the cluster has last begun anew.
  * Each controller of the site takes part in that. If one has not, its host was given up.
  */
-function askBucket(vm: FoundVm, evidence: VmEvidence, line: ClusterLine): Sighting[] {
+function askBucket(
+  vm: FoundVm,
+  evidence: VmEvidence,
+  line: ClusterLine,
+  isLatest: boolean,
+): Sighting[] {
   const { found, controllers, backups } = evidence;
   const inBucket = (name: string): string | undefined =>
     backups.find((one) => one.name === name && one.identity !== undefined)?.identity;
@@ -201,15 +206,16 @@ function askBucket(vm: FoundVm, evidence: VmEvidence, line: ClusterLine): Sighti
     ({ name, born }) => !listMarks(name, evidence).some(({ at }) => at > born),
   );
   if (unmarked.length === 0) return [];
+  // An abandoned cluster can make its first backup after that of its successor.
+  const isCertain = line.isRestored && isLatest;
   const doubt: Sighting = {
     witness: "bucket",
     at: line.since,
     isThisVm: undefined,
-    isGuess: !line.isRestored,
+    isGuess: !isCertain,
   };
   if (hasRunApart || unmarked.some(({ lastWrite }) => lastWrite < line.since)) {
-    // An abandoned cluster can make its first backup after that of its successor.
-    return [line.isRestored ? { ...doubt, isThisVm: false } : doubt];
+    return [isCertain ? { ...doubt, isThisVm: false } : doubt];
   }
   const hasSurvived = onHosts.some(({ name }) => inBucket(name) === line.identity);
   return hasSurvived ? [] : [doubt];

@@ -272,11 +272,14 @@ function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapsho
 /** A backup that names no volume can be of one that the cluster does not know. */
 function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
   const all = facts.snapshots.get(claim) ?? [];
-  const unnamed = all.findLast(({ receipt }) => receipt?.volume === undefined);
+  const isUnnamed = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === undefined;
+  const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot);
+  if (taken !== undefined && isUnnamed(taken)) return all.slice(0, all.indexOf(taken)).slice(-1);
+  const unnamed = all.findLast(isUnnamed);
   if (unnamed === undefined) return [];
-  if (fate.action === "restore" && fate.snapshot === unnamed.id) {
-    return all.slice(0, all.indexOf(unnamed)).slice(-1);
-  }
+  // Where the other backups have receipts, a later one without is in doubt for any cluster.
+  if (isClusterCurrent(facts))
+    return unnamed === all.at(-1) && !all.every(isUnnamed) ? [unnamed] : [];
   const known = facts.cluster.state === "from backup" ? facts.cluster.made : 0;
-  return isClusterCurrent(facts) || Date.parse(unnamed.time) <= known ? [] : [unnamed];
+  return Date.parse(unnamed.time) <= known ? [] : [unnamed];
 }

@@ -15,9 +15,9 @@ export interface OwnerChoices {
 }
 
 const REASONS: Record<VmWitness, string> = {
-  birth: "somebody keeps it from starting, as on a host that came back after a recovery",
+  birth: "these VMs are kept from starting, as on a host that came back after a recovery",
   state: "the state has a later VM of that name on another machine",
-  mark: "an earlier recovery has replaced it",
+  mark: "an earlier recovery has replaced each of these VMs",
   namesake: "another host has a later VM of that name",
   neighbour: "the site has abandoned another VM of that host",
   bucket: "the bucket has a later cluster",
@@ -114,7 +114,10 @@ export function describeJudgedVms(
   const kept = placed.filter(({ verdict, witness }) => verdict === "own" && witness === "owner");
   const lines: string[] = [];
   if (abandoned.length > 0) {
-    const since = formatSeconds(Math.min(...abandoned.map((one) => one.since)));
+    const isDated = abandoned.every(({ witness }) => witness !== "owner");
+    const since = isDated
+      ? formatSeconds(Math.min(...abandoned.map((one) => one.since)))
+      : "it left them";
     lines.push(
       `The site has abandoned the old ${describePlaces(abandoned)}: ${describeReasons(abandoned)}.`,
       "Their disks are set aside, and stay until you purge them. They lack what the site has " +

@@ -144,14 +144,19 @@ function isReplaced(
   });
 }
 
-/** The cluster that has begun last, by a restore or in place of another. Undefined if none has. */
-export function findLatestClusterLine(all: readonly ClusterBackupName[]): ClusterLine | undefined {
+/**
+ * The clusters that may have begun last, by a restore or in place of another. The first backup of a
+ * new cluster does not prove that: an abandoned one can make its first backup late.
+ */
+export function listLatestClusterLines(all: readonly ClusterBackupName[]): ClusterLine[] {
   const clusters = listStoredClusters(all);
   const lines = clusters.map(({ identity, restored, first }) => {
     const isSuccessor = clusters.some((other) => other.first < first);
     return { identity, since: restored || (isSuccessor ? first : 0), isRestored: restored > 0 };
   });
-  return lines.filter(({ since }) => since > 0).sort((a, b) => b.since - a.since)[0];
+  const latestFirst = lines.filter(({ since }) => since > 0).sort((a, b) => b.since - a.since);
+  const restored = latestFirst.findIndex(({ isRestored }) => isRestored);
+  return restored < 0 ? latestFirst : latestFirst.slice(0, restored + 1);
 }
 
 const lastMarkSeconds = ({ marks = [] }: ClusterBackupName): number =>

@@ -56,6 +56,7 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
     named = holders.find((copy) => isNamed(claim, copy, one))?.id;
     if (missed === undefined && named !== undefined) continue;
     if (holders.every(({ id }) => looksOld(id, claim, one.facts))) continue;
+    if (!missed && holders.some(({ id }) => looksReplaced(id, claim, one))) continue;
     const fault = missed?.node ? LEAVES_DIRECTORY : LEAVES_BACKUP;
     report.faults.push(missed ? fault : "passes over newer data in silence");
     report.log.push(describeCase(claim, holders, one));
@@ -68,6 +69,17 @@ function looksOld(id: string, claim: string, { cluster, snapshots }: ClaimFacts)
   const snapshot = snapshots.get(claim)?.find((one) => one.id === id);
   if (snapshot === undefined || snapshot.receipt !== undefined) return false;
   return cluster.state === "from backup" && Date.parse(snapshot.time) <= cluster.made;
+}
+
+/**
+ * The claim gets a backup of a volume that the owner has chosen after this snapshot. The facts are
+ * those of any restore, also if a recovery has lost that choice, and its host has returned.
+ */
+function looksReplaced(id: string, claim: string, { facts, step }: Case): boolean {
+  const all = facts.snapshots.get(claim) ?? [];
+  const taken = all.find((one) => step?.action === "restore" && one.id === step.snapshot)?.receipt;
+  const time = all.find((one) => one.id === id)?.time ?? "";
+  return taken?.accepted === true && Date.parse(time) < Date.parse(taken.since ?? "");
 }
 
 function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): string {
