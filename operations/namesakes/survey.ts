@@ -20,7 +20,7 @@ export interface RecordedVm {
   since: number;
 }
 
-/** A VM, or the volumes that it has left. Times are seconds since the epoch, by the host's clock. */
+/** A VM, or the volumes that it has left. Times are seconds since the epoch, by its host. */
 export interface FoundVm {
   name: string;
   host: string;

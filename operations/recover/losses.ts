@@ -195,8 +195,8 @@ function refuseOutdatedCopy({ name, host }: PlacedVm, hosts: readonly SurveyedHo
   refuseRecovery(
     `${host} has an outdated copy of ${name}, which a move has left`,
     `To go on with that data, delete ${moveRecordPath(name)} on ${host}, and add --keep ${name}. ` +
-      `To use the backups instead, erase it: ${ownCommand(`purge --erase ${name} --host ${host}`)}\n  ` +
-      "Then repeat this command.",
+      "To use the backups instead, erase it: " +
+      `${ownCommand(`purge --erase ${name} --host ${host}`)}\n  Then repeat this command.`,
   );
 }
 

@@ -62,7 +62,7 @@ test("a VM that runs stays as it is", async () => {
   expect([runningOn(), hasOldData(hv1.moved(IMAGE))]).toEqual([["hv1"], true]);
 });
 
-test("the old disk stays beside that of the new VM, which is not taken for the old one", async () => {
+test("the old disk stays beside that of the new VM", async () => {
   await stopWithBackups();
   const [old] = await findVms();
   expect(old).toMatchObject({ name: "kc1", isKeptOff: true, images: [IMAGE] });

@@ -32,7 +32,10 @@ async function purge(names: string[], erase = false): Promise<string> {
     paint: (_, text) => text,
     during: (_, work) => work(),
   };
-  jest.mocked(confirmByTypingName).mockImplementation((_, text) => Promise.resolve(print(text)));
+  jest.mocked(confirmByTypingName).mockImplementation((_, text) => {
+    print(text);
+    return Promise.resolve();
+  });
   jest.mocked(withStackHosts).mockImplementation((_terminal, _flags, work) => {
     const prefix = "urn:pulumi:lab::model::";
     const resources = [...stack.state].map(([key, recorded]) => {

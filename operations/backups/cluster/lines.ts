@@ -107,7 +107,8 @@ function offerLaterCluster(
 ): { remark?: string } {
   const clusterOf = (backup: ClusterBackupName): StoredCluster | undefined =>
     clusters.find(({ identity }) => identity === backup.identity);
-  const own = clusterOf(all[0] ?? { name: "" });
+  // A host can have a copy of the newest backup, which has no identity.
+  const own = all.flatMap((one) => (one.name === all[0]?.name ? (clusterOf(one) ?? []) : []))[0];
   if (own === undefined) return {};
   const later = all.find((one) => {
     const other = clusterOf(one) ?? own;

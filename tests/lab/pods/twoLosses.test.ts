@@ -119,7 +119,7 @@ soakDescribe("two losses", () => {
     await restoreAndWrite("last");
   });
 
-  test("hv1 dies with the state: the old VMs of hv2 start, but do not become the site", async () => {
+  test("hv1 and the state are lost: the old VMs of hv2 start, but are not the site", async () => {
     await killHost("hv1");
     await loseState();
     await reviveHost("hv2");

@@ -13,7 +13,7 @@ import { isAsRecorded } from "../../../../operations/recover/site";
 import type { FoundVm } from "../../../../operations/namesakes/survey";
 import { describeJudgedVms } from "../../../../operations/recover/vmText";
 import type { OwnerChoices } from "../../../../operations/recover/vmText";
-import type { CliError } from "../../../../operations/terminal/errors";
+import { CliError } from "../../../../operations/terminal/errors";
 
 const day = (number: number) => Date.UTC(2027, 0, number) / 1000;
 const backupOf = (number: number) => `202701${String(number).padStart(2, "0")}T000000Z.tar.gz.age`;
@@ -68,8 +68,8 @@ function refusalOf(one: Case): string {
   try {
     return JSON.stringify(findSiteLosses(survey(one)));
   } catch (error) {
-    const { message, remedy = "" } = error as CliError;
-    return withoutCommandMarks(`${message}\n${remedy}`);
+    if (!(error instanceof CliError)) throw error;
+    return withoutCommandMarks(`${error.message}\n${error.remedy ?? ""}`);
   }
 }
 
