@@ -139,5 +139,6 @@ export function describeJudgedVms(
       `  ${repeatWith(choices, "abandon", namesOf(assumed))}`,
     );
   }
-  return lines;
+  // An indented command would look like the first row of the table.
+  return lines.length > 0 ? [...lines, ""] : [];
 }
