@@ -274,9 +274,11 @@ function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): Claim
   const all = facts.snapshots.get(claim) ?? [];
   const isUnnamed = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === undefined;
   const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot);
-  if (taken !== undefined && isUnnamed(taken)) return all.slice(0, all.indexOf(taken)).slice(-1);
   const unnamed = all.findLast(isUnnamed);
   if (unnamed === undefined) return [];
+  if (taken !== undefined && isUnnamed(taken)) {
+    return [...all.slice(0, all.indexOf(taken)).slice(-1), unnamed];
+  }
   // Where the other backups have receipts, a later one without is in doubt for any cluster.
   if (isClusterCurrent(facts))
     return unnamed === all.at(-1) && !all.every(isUnnamed) ? [unnamed] : [];
