@@ -14,7 +14,7 @@ const transform = {
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
 const withoutEnding = {
-  "^((?:\\.\\.?/)+(?:operations|backups|stack)/[\\w/]+)\\.js$": "$1",
+  "^((?:\\.\\.?/)+(?:operations|backups|namesakes|stack)/[\\w/]+)\\.js$": "$1",
   "^(\\.\\.?/(?:completion|pluginVersion|secrets))\\.js$": "$1",
 };
 /**

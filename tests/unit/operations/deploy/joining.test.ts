@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "nod
 import { CONFIRMATION_FILE_ENV } from "../../../../contract/confirmation";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
 import { messageWithRemedy } from "../../../../operations/terminal/errors";
+import { HOST_KEY } from "../../../k0s/machines";
 import { END, step, urnOf } from "../plan/eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "../../cli/standIns";
 
@@ -11,9 +12,27 @@ jest.mock("node:readline/promises", () => ({
   createInterface: () => ({ question: mockQuestion, on: jest.fn(), close: jest.fn() }),
 }));
 
+const mockFound = jest.fn(() => Promise.resolve<unknown[]>([]));
+jest.mock("../../../../operations/namesakes/witnesses", () => ({
+  findVmsOnHosts: () => mockFound(),
+  listBackupsAsWitnesses: () => Promise.resolve({ backups: [] }),
+}));
+jest.mock("../../../../observation/recoveryRecord", () => ({
+  ...jest.requireActual<object>("../../../../observation/recoveryRecord"),
+  readVmMarks: () => Promise.resolve([{ vm: "kc1", at: 200 }]),
+}));
+
 useStandIns();
 
 const SITE = "flake: path:/flake\nhypervisors: {}\nvms: {}\n";
+const SITE_WITH_VM = `flake: path:/flake
+ssh: { operatorKeys: [${HOST_KEY}] }
+network: { gateway: 198.18.0.1 }
+hypervisors:
+  hv1: { address: 198.18.0.11, hostIp: 198.18.0.11/24, nic: eno1, ssh: { hostKey: ${HOST_KEY} } }
+vms:
+  kc1: { hypervisor: hv1, vcpu: 1, memory: 1GiB, ip: 198.18.0.21 }
+`;
 const NO_LOGIN = "PULUMI_ACCESS_TOKEN must be set for login during non-interactive CLI sessions";
 const NO_STACK = "no stack named 'prod' found";
 const { isTTY } = process.stdin;
@@ -162,6 +181,16 @@ describe("an empty state beside VMs of its name", () => {
     expect(ups()).toEqual([]);
     expect((await run("up", "--take-over", "--yes")).code).toBe(0);
     expect(isRefusedByProvider()).toBe(false);
+  });
+
+  test("no word takes over a VM that a recovery has replaced", async () => {
+    writeFileSync(place("stacks/prod.yaml"), SITE_WITH_VM);
+    mockFound.mockResolvedValueOnce([{ name: "kc1", host: "hv1", born: 100 }]);
+    const { failure } = await run("up", "--take-over", "--yes");
+    expect(messageWithRemedy(failure)).toMatch(/take over the old kc1[^]* recover$/);
+    expect(ups()).toEqual([]);
+    mockFound.mockResolvedValueOnce([{ name: "kc1", host: "hv1", born: 200 }]);
+    expect((await run("up", "--take-over", "--yes")).code).toBe(0);
   });
 
   test.each([
