@@ -1,5 +1,6 @@
 /** The examples, notes and exit codes in `--help`. docs/commands.md is made from them too. */
 import type { Command } from "commander";
+import { FORMER_NAMES_NOTE } from "./commandLine/formerNames";
 
 const OVERVIEW = `
 Examples:
@@ -65,14 +66,14 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "backup fetch": ["-o prod.age", "20261218T235800Z.tar.gz.age"],
   "backup verify": ["prod.age --identity key.txt"],
   "backup restore": ["prod.age --identity key.txt"],
-  "claims add-backups": ["s3:https://s3.example.org/backups", "-n shop"],
-  "claims password": [""],
-  "claims backup": ["", "shop"],
-  "claims check": [""],
-  "claims snapshots": ["shop/data", "shop/data --json"],
-  "claims restore": ["shop/data", "shop/data --snapshot 5f1c2b0a -y"],
-  "claims accept": ["shop/data"],
-  "claims reattach": ["shop/data"],
+  "pvc add-backups": ["s3:https://s3.example.org/backups", "-n shop"],
+  "pvc password": [""],
+  "pvc backup": ["", "shop"],
+  "pvc check": [""],
+  "pvc list": ["shop/data", "shop/data --json"],
+  "pvc restore": ["shop/data", "shop/data --snapshot 5f1c2b0a -y"],
+  "pvc accept": ["shop/data"],
+  "pvc reattach": ["shop/data"],
   recover: ["", "--stack prod --confirm prod", "--backup prod.age --identity key.txt"],
   restore: ["prod.age --identity key.txt"],
 };
@@ -87,10 +88,10 @@ Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
 
 const DATA_COMMANDS = `
            the cluster            the data of apps
-  back up  backup                 claims backup
-  list     backup list            claims list CLAIM
-  check    backup check FILE      claims check
-  restore  backup restore FILE    claims restore CLAIM
+  back up  backup                 pvc backup
+  list     backup list            pvc list CLAIM
+  check    backup check FILE      pvc check
+  restore  backup restore FILE    pvc restore CLAIM
 
 backup setup sets up both, and backup --all backs up both.
 After the loss of hosts or of the state, recover brings back both.`;
@@ -98,16 +99,16 @@ After the loss of hosts or of the state, recover brings back both.`;
 /** By command: a text below its options. Each begins with an empty line. */
 export const HELP_NOTES: Readonly<Record<string, string>> = {
   backup: DATA_COMMANDS,
-  claims: DATA_COMMANDS,
+  pvc: `${DATA_COMMANDS}\n\n${FORMER_NAMES_NOTE}`,
   "backup setup": CREDENTIALS,
-  "claims add-backups": CREDENTIALS,
+  "pvc add-backups": CREDENTIALS,
 };
 
 /** The commands below this one, each before its own subcommands. */
 export const listAllCommands = (parent: Command): Command[] =>
   parent.commands.flatMap((command) => [command, ...listAllCommands(command)]);
 
-/** The words after `pulumi-microvm`, as in `claims restore`. */
+/** The words after `pulumi-microvm`, as in `pvc restore`. */
 export const fullCommandName = (command: Command): string =>
   command.parent ? `${fullCommandName(command.parent)} ${command.name()}`.trimStart() : "";
 

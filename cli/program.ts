@@ -15,6 +15,7 @@ import { addBackupCommands } from "./commandLine/backups";
 import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
+import { listShownNames } from "./commandLine/formerNames";
 import { addImageCommands } from "./commandLine/images";
 import type { CliContext } from "./commandLine/invocation";
 import { addMaintenanceCommands } from "./commandLine/maintenance";
@@ -41,7 +42,9 @@ export function makeProgram(
     .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
     // With their arguments, the commands would leave no room for the descriptions.
     .configureHelp({
-      subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", "),
+      subcommandTerm: (command) => listShownNames(command).join(", "),
+      commandUsage: (command) =>
+        ["pulumi-microvm", fullCommandName(command), command.usage()].filter(Boolean).join(" "),
     })
     .configureOutput({
       outputError: (text, write) => write(wrapForTerminal(text, process.stderr.columns)),

@@ -14,7 +14,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
       "make an encrypted backup of the cluster's objects and keys now. Only with --all, it also " +
         "saves the data of apps",
     )
-    .option("--all", "also back up the PVCs, as `claims backup` does")
+    .option("--all", "also back up the PVCs, as `pvc backup` does")
     .action(async (flags: { all?: boolean }) => {
       const { backupAllCommand } = await import("../../operations/backups/all.js");
       const { backupCommand } = await import("../../operations/backups/cluster/backup.js");

@@ -12,7 +12,10 @@ const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
 
 export function addClaimCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
-  const claims = program.command("claims").description("back up and restore the data of apps");
+  const claims = program
+    .command("pvc")
+    .alias("claims")
+    .description("back up and restore the data of apps");
   claims
     .command("add-backups")
     .description("only write the backups into the GitOps tree; `backup setup` begins with this")
@@ -48,10 +51,10 @@ export function addClaimCommands(program: Command, context: CliContext): void {
       end(await claimsCheckCommand(terminal, await withStack(flags)));
     });
   claims
-    .command("snapshots")
-    .alias("list")
+    .command("list")
+    .alias("snapshots")
     .description("list the backups of a claim")
-    .argument("<claim>", "NAMESPACE/NAME", parseClaim)
+    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
     .option("--json", "print the result as JSON")
     .action(async (name: PvcName, flags: JsonFlag) => {
       const { claimsSnapshotsCommand } = await import("../../operations/backups/claims/command.js");
@@ -60,7 +63,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   claims
     .command("restore")
     .description("give claims new volumes with the data of their backups")
-    .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
@@ -71,7 +74,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   claims
     .command("accept")
     .description("keep the present data of claims that have backups of another volume")
-    .argument("<claims...>", "NAMESPACE/NAME", collectClaim)
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
       const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsAcceptCommand(terminal, names, await shared()));
@@ -79,16 +82,19 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   addReattachCommand(claims, context);
 }
 
-/** Adds `reattach` or `claims reattach`. */
+/** Adds `reattach` or `pvc reattach`. */
 export function addReattachCommand(parent: Command, context: CliContext): void {
   const { terminal, withStack, end } = context;
   parent
     .command("reattach")
     .description("give a released volume, or a directory on a worker, back to its claim")
     .argument("<name>", "NAMESPACE/CLAIM, the volume, or a directory pvc-ID", parseNonEmptyText)
-    .option("--claim <claim>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
+    .option("--pvc <pvc>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
+    .addOption(new Option("--claim <pvc>").argParser(parseClaim).conflicts("pvc").hideHelp())
     .option("-y, --yes", "do not ask before pods restart")
-    .action(async (name: string, flags: { yes?: boolean; claim?: PvcName }) => {
+    .action(async (name: string, given: { yes?: boolean; pvc?: PvcName; claim?: PvcName }) => {
+      const { pvc, ...others } = given;
+      const flags = pvc === undefined ? others : { ...others, claim: pvc };
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
       end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
     });
@@ -128,5 +134,5 @@ function collectClaim(text: string, earlier: PvcName[] = []): PvcName[] {
 
 function parseSnapshotId(text: string): string {
   if (/^[0-9a-f]{8,64}$/.test(text)) return text;
-  throw new InvalidArgumentError("It must be an ID that `claims snapshots` lists.");
+  throw new InvalidArgumentError("It must be an ID that `pvc list` lists.");
 }

@@ -10,17 +10,17 @@ import { toClaimName } from "./claims";
 type Counterpart = (operand: string) => string;
 
 const FOR_CLAIM = new Map<string, Counterpart>([
-  ["backup", (claim) => `claims backup ${dirname(claim)}`],
-  ["backup list", (claim) => `claims list ${claim}`],
-  ["backup verify", () => "claims check"],
-  ["backup restore", (claim) => `claims restore ${claim}`],
-  ["restore", (claim) => `claims restore ${claim}`],
+  ["backup", (claim) => `pvc backup ${dirname(claim)}`],
+  ["backup list", (claim) => `pvc list ${claim}`],
+  ["backup verify", () => "pvc check"],
+  ["backup restore", (claim) => `pvc restore ${claim}`],
+  ["restore", (claim) => `pvc restore ${claim}`],
 ]);
 
 const FOR_FILE = new Map<string, Counterpart>([
-  ["claims snapshots", () => "backup list"],
-  ["claims check", (file) => `backup check ${file} --identity KEYFILE`],
-  ["claims restore", (file) => `restore ${file} --identity KEYFILE`],
+  ["pvc list", () => "backup list"],
+  ["pvc check", (file) => `backup check ${file} --identity KEYFILE`],
+  ["pvc restore", (file) => `restore ${file} --identity KEYFILE`],
 ]);
 
 /**

@@ -68,12 +68,11 @@ export function commandOffers(checkout: string): Offers {
       ),
     );
   const codes = Object.entries(EXIT).map(([name, code]) => [`exit ${name}`, `${code}`] as const);
-  return Object.fromEntries([...offersOf(makeProgram({}, "0"), []), ...codes]);
+  return Object.fromEntries([...offersOf(makeProgram({}, "0"), "pulumi-microvm"), ...codes]);
 }
 
-function offersOf(command: Command, parents: readonly string[]): (readonly [string, string])[] {
-  const words = [...parents, command.name()];
-  const name = words.join(" ");
+/** `name`: the words that call the command. Each alias is an offer of its own. */
+function offersOf(command: Command, name: string): (readonly [string, string])[] {
   const needs = [
     ...command.registeredArguments.filter(({ required }) => required).map(() => "ARGUMENT"),
     ...command.options.filter(({ mandatory }) => mandatory).map(({ long }) => long),
@@ -89,7 +88,9 @@ function offersOf(command: Command, parents: readonly string[]): (readonly [stri
     [name, `requires ${needs.join(" ") || "nothing"}`],
     ...positions,
     ...flags,
-    ...command.commands.flatMap((one) => offersOf(one, words)),
+    ...command.commands.flatMap((one) =>
+      [one.name(), ...one.aliases()].flatMap((word) => offersOf(one, `${name} ${word}`)),
+    ),
   ];
 }
 

@@ -1,5 +1,6 @@
 /** Generates docs/commands.md from the commands of the CLI. */
 import type { Command } from "commander";
+import { listShownNames } from "../../cli/commandLine/formerNames";
 import { HELP_NOTES, fullCommandName, listHelpExamples } from "../../cli/help";
 import { makeProgram } from "../../cli/program";
 import { makeStdioTerminal } from "../../operations/terminal/terminal";
@@ -30,8 +31,8 @@ const JSON_KEYS: Readonly<Record<string, string>> = {
   "backup verify":
     `\`file\`, ${FINDINGS}, and \`backup\`: null with a finding, else ` +
     "`cluster`, `caFingerprint`, `address`, `made` and `snapshotBytes`",
-  "claims check": `\`isUrlCalled\`, \`isCallConfirmed\` and ${FINDINGS}`,
-  "claims snapshots":
+  "pvc check": `\`isUrlCalled\`, \`isCallConfirmed\` and ${FINDINGS}`,
+  "pvc list":
     "`claim` and `backups`, the oldest first, each with `id`, `time`, `files`, `bytes`, " +
     "`isComplete` and `isOfPresentVolume`. What a backup has not recorded is null",
 };
@@ -68,7 +69,9 @@ export const listVisibleCommands = (parent: Command): Command[] =>
 
 function section(command: Command): string[] {
   const name = fullCommandName(command);
-  const aliases = command.aliases().map((alias) => ` Alias: \`${name.replace(/\S+$/, alias)}\`.`);
+  const aliases = listShownNames(command)
+    .slice(1)
+    .map((alias) => ` Alias: \`${name.replace(/\S+$/, alias)}\`.`);
   const description = command.description().replace(/^./, (first) => first.toUpperCase());
   const note = HELP_NOTES[name];
   return [
@@ -96,10 +99,12 @@ function parameterTable(command: Command): string[] {
       help.argumentDescription(argument),
     ];
   });
-  const options = command.options.map((option) => [
-    `\`${option.flags}\``,
-    (option.mandatory ? "required: " : "") + help.optionDescription(option),
-  ]);
+  const options = command.options
+    .filter(({ hidden }) => !hidden)
+    .map((option) => [
+      `\`${option.flags}\``,
+      (option.mandatory ? "required: " : "") + help.optionDescription(option),
+    ]);
   const rows = [...operands, ...options];
   return rows.length === 0 ? [] : [table(["argument or option", "meaning"], rows)];
 }
