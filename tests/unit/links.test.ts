@@ -63,10 +63,13 @@ function isBroken(target: string): boolean {
   return anchor !== undefined && !anchors(read(file)).includes(anchor);
 }
 
-/** As GitHub and Gitea make anchors of headings. A comment in a code block is no heading. */
+/**
+ * As GitHub and Gitea make anchors of headings. A comment in a code block is no heading.
+ * `<a id>` keeps the former anchor of a heading, for the messages that name it.
+ */
 function anchors(text: string): string[] {
   const prose = text.replaceAll(/^( *)```[^]*?^\1```$/gm, "");
-  return [...prose.matchAll(/^#+ (.*)$/gm)].map(([, title = ""]) =>
+  return [...prose.matchAll(/(?<=^#+ ).*|(?<=^<a id=")[\w-]+/gm)].map(([title]) =>
     title
       .toLowerCase()
       .replaceAll(/[^\w\- ]/g, "")

@@ -43,7 +43,9 @@ export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: P
   return [
     ...lines,
     ...(virtualIp === undefined ? [] : [`The API's virtual IP: ${virtualIp}`]),
-    ...(copies === undefined ? [] : ["Each copy has these VMs, with these addresses:"]),
+    ...(copies === undefined
+      ? []
+      : ["Each temporary cluster has these VMs, with these addresses:"]),
     ...vms.flatMap(({ name, ip }) =>
       copies === undefined ? [] : `  ${name}  ${addressInEachCopy(ip, copies).join(" ")}`,
     ),
@@ -134,7 +136,9 @@ export function describeNextSteps(remaining: InitNextSteps): string {
     ...(passphraseFile === undefined
       ? []
       : [
-          `Keep a copy of ${passphraseFile} in a safe place: it opens the state.\n` +
+          `Keep a copy of ${passphraseFile} in a safe place.\n` +
+            "This passphrase opens the state" +
+            (remaining.ageKeyFile === undefined ? ".\n" : ", and also your backups.\n") +
             "Only Pulumi's own commands need these settings:\n" +
             indentLines([
               `export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`,
@@ -153,7 +157,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
     ...(copies?.keyFile === undefined
       ? []
       : [
-          "The copies have an age key of their own. Encrypt the files that they apply also for:\n" +
+          "The temporary clusters have their own age key. Encrypt their secrets also for:\n" +
             indentLines([`age-keygen -y ${shellWord(copies.keyFile)}`]),
         ]),
     ...(copies === undefined

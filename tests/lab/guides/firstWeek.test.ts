@@ -161,7 +161,7 @@ soakDescribe("a new user", () => {
   });
 
   test("everyday tasks: the hosts keep nothing of the stack", async () => {
-    await task("Remove everything");
+    await user.follow("docs/operations.md", "Erase a stack");
     for (const host of ["hv1", "hv2"]) {
       expect(await traces(host, "/k[cw][12]")).toBe("");
       expect(await on(host, "grep -rl ::first-cluster:: /var/lib/pulumi-microvm || :")).toBe("");
