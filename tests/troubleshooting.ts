@@ -11,7 +11,10 @@ export interface Mistake {
 const PAGE = join(__dirname, "..", "docs", "troubleshooting.md");
 
 export function mistakes(): Mistake[] {
-  const rows = readFileSync(PAGE, "utf8").matchAll(/^\| (.*?) \| (.*?) \|/gm);
+  const tables = readFileSync(PAGE, "utf8")
+    .split("\n\n")
+    .filter((part) => part.startsWith("| mistake | message |"));
+  const rows = tables.join("\n").matchAll(/^\| (.*?) \| (.*?) \|/gm);
   return [...rows]
     .map(([, name = "", message = ""]) => {
       const found = [...message.matchAll(/`([^`]+)`/g)];

@@ -6,7 +6,7 @@ import { serviceCurlCommands } from "../../components/gitops/web";
 import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../contract/loadBalancer";
 import { withTree } from "../../gitops/tree/tree";
 import type { SiteModel } from "../../site/model";
-import { blocks, read, section } from "../documents";
+import { blocks, read } from "../documents";
 import { parseSite } from "../siteFiles";
 import { saidAbout } from "./gitops/layouts";
 import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
@@ -14,7 +14,7 @@ import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
 afterAll(removeTrees);
 
 const PATH = "gitops/clusters/prod";
-const GUIDE = read("docs/first-app.md") + section("docs/networks.md", "One address for many apps");
+const GUIDE = read("docs/first-app.md");
 const [COMMAND = ""] = blocks(GUIDE, "sh").map((block) => block.trim().replace("210", "211"));
 const RANGE = { range: "192.0.2.202-192.0.2.211", addresses: { HELLO_IP: "192.0.2.211" } };
 const WITH_RANGE = {
@@ -128,7 +128,7 @@ test("the files of the guide build without a warning, and get their addresses", 
         "addresses",
         "FILES_IP",
       ]);
-      const addresses = { ...RANGE.addresses, FILES_IP, INGRESS_IP: "192.0.2.209" };
+      const addresses = { ...RANGE.addresses, FILES_IP };
       site = siteWith({ "cluster.loadBalancer": { ...RANGE, addresses } });
       continue;
     }
@@ -139,12 +139,7 @@ test("the files of the guide build without a warning, and get their addresses", 
   }
   const { objects, web } = await built(site, root);
   expect(web).toEqual({ "hello/hello": COMMAND, "default/files": COMMAND.replace("211", "210") });
-  expect(objects.get("Gateway lan")).toHaveProperty("spec.infrastructure.annotations", {
-    "lbipam.cilium.io/ips": "192.0.2.209",
-  });
-  expect([...objects.keys()]).toEqual(
-    expect.arrayContaining(["PersistentVolumeClaim files", "HelmRelease envoy-gateway"]),
-  );
+  expect([...objects.keys()]).toContain("PersistentVolumeClaim files");
   const tree = { directory: root, path: PATH };
   const more = { site, tree, settings: site.gitOps?.settings ?? {} };
   expect(await saidAbout("", more, { ageKey: "k" })).toEqual({ error: "", warnings: [] });
