@@ -15,7 +15,7 @@ const transform = {
 /** TypeScript requires the ending of the compiled file in `import()`. */
 const withoutEnding = {
   "^((?:\\.\\.?/)+(?:operations|backups|namesakes|stack)/[\\w/]+)\\.js$": "$1",
-  "^(\\.\\.?/(?:completion|pluginVersion|secrets))\\.js$": "$1",
+  "^(\\.\\.?/(?:completion|pluginVersion|secrets|tree))\\.js$": "$1",
 };
 /**
  * In Jest's sandbox, each use of a global name passes through a proxy. Modules get these as

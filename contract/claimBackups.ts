@@ -36,3 +36,13 @@ export const BACKUP_END_CAUSE = "pulumi-microvm/cause";
 
 /** The ConfigMap and the volume with the script that K8up calls in place of restic. */
 export const RESTIC_WRAPPER = "restic-wrapper";
+
+/** The Secret with the keys of the bucket. Each namespace with backups has it. */
+export const BACKUP_SECRET_NAME = "claim-backups";
+
+/**
+ * Annotates K8up's Kustomization with the namespaces that get backups: `all` that can have PVCs, or
+ * only those `listed` in its file. Releases before 0.17.0 did not record that choice.
+ */
+export const BACKUP_SCOPE = "pulumi-microvm/namespaces";
+export type BackupScope = "all" | "listed";

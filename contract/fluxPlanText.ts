@@ -1,11 +1,12 @@
 /** The plan of contract/fluxPlan.ts as plain text, for Pulumi's log and the terminal. Pure. */
+import { BACKUP_SECRET_NAME } from "./claimBackups";
 import { ownCommand } from "./commands";
 import { FLUX_ACTIONS } from "./fluxPlan";
 import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
 import { DOCS } from "./manual";
-import { capList } from "./plural";
+import { capList, list, plural } from "./plural";
 
-/** How many changes of one Kustomization are shown. Deletions do not count, and are all listed. */
+/** How many changes of one Kustomization are shown. All deletions and PVCs are shown too. */
 export const MAX_FLUX_CHANGES_SHOWN = 20;
 
 export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
@@ -20,18 +21,30 @@ export const FLUX_VERBS: Readonly<Record<FluxAction, string>> = {
 export const NO_CLUSTER_YET_NOTE =
   "what the cluster has: it does not run yet, so each object counts as new";
 
-export const reattachAdvice = (claim = "NAMESPACE/CLAIM"): string =>
-  ownCommand(`reattach ${claim}`);
+export const reattachAdvice = (claim = "NAMESPACE/PVC"): string => ownCommand(`reattach ${claim}`);
 const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 
 /** The plan as text: lost data, the changes of each Kustomization, and what was not read. */
 export function fluxPlanLines(plan: FluxPlan): string[] {
+  const withKeys = namespacesGettingBucketKeys(plan);
   return [
     ...fluxDataLossLines(plan),
     ...(plan.kustomizations.length === 0 ? [] : [`${describeWhenFluxActs(plan)}:`]),
-    ...plan.kustomizations.flatMap(kustomizationLines),
+    ...allKustomizationLines(plan),
+    ...(withKeys.length === 0 ? [] : [`${NEW_BUCKET_KEYS}: ${list(withKeys)}`]),
     ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
   ].map(printable);
+}
+
+export const NEW_BUCKET_KEYS = "Namespaces that get the keys of the bucket, for their backups";
+
+/** These keys open all backups, so no summary of a plan may hide who gets them. */
+export function namespacesGettingBucketKeys({ kustomizations }: FluxPlan): string[] {
+  const secret = new RegExp(`^Secret (.+)/${BACKUP_SECRET_NAME}$`);
+  return kustomizations
+    .flatMap(({ changes }) => changes.filter(isFluxCreation))
+    .flatMap(({ object }) => secret.exec(object)?.[1] ?? [])
+    .sort();
 }
 
 /** The first lines of the plan: one for each loss, and then the advice and what is released. */
@@ -60,14 +73,18 @@ export function formatFluxCounts(changes: readonly FluxChange[]): string {
 
 export const isFluxDeletion = ({ action }: FluxChange): boolean => action === "delete";
 
-/** Selects the changes to show: all deletions, and the first `most` of the others. */
+const isFluxCreation = ({ action }: FluxChange): boolean => action === "create";
+
+const isAlwaysShown = (change: FluxChange): boolean =>
+  isFluxDeletion(change) || change.object.startsWith("PersistentVolumeClaim ");
+
+/** Selects the changes to show: all deletions and PVCs, and the first `most` of the others. */
 export function truncateFluxChanges(
   changes: readonly FluxChange[],
   most: number,
 ): Record<"shown" | "rest", FluxChange[]> {
-  const others = changes.filter((change) => !isFluxDeletion(change));
-  const shown = [...changes.filter(isFluxDeletion), ...others.slice(0, most)];
-  return { shown, rest: others.slice(most) };
+  const rest = new Set(changes.filter((change) => !isAlwaysShown(change)).slice(most));
+  return { shown: changes.filter((change) => !rest.has(change)), rest: [...rest] };
 }
 
 /** The objects of `flux install`. */
@@ -81,6 +98,33 @@ const OF_FLUX = [
 
 const installsFlux = ({ action, object }: FluxChange): boolean =>
   action === "create" && OF_FLUX.some((pattern) => pattern.test(object));
+
+/** Lists the Kustomizations that exist, and then sums up those that are wholly new. */
+function allKustomizationLines({ kustomizations }: FluxPlan): string[] {
+  const isPlainCreation = (change: FluxChange): boolean =>
+    isFluxCreation(change) && change.details.length === 0;
+  const created = new Set(
+    kustomizations.flatMap(({ changes }) =>
+      changes.filter(isPlainCreation).map((one) => one.object),
+    ),
+  );
+  const whollyNew = kustomizations.filter(
+    ({ name, held, changes }) =>
+      created.has(`Kustomization ${name}`) && held === "" && changes.every(isPlainCreation),
+  );
+  const hasOwnLine = ({ object }: FluxChange): boolean =>
+    whollyNew.some(({ name }) => object === `Kustomization ${name}`);
+  const others = kustomizations
+    .filter((one) => !whollyNew.includes(one))
+    .map((one) => ({ ...one, changes: one.changes.filter((change) => !hasOwnLine(change)) }))
+    .filter(({ held, changes }) => held !== "" || changes.length > 0);
+  return [...others.flatMap(kustomizationLines), ...whollyNew.flatMap(newKustomizationLines)];
+}
+
+const newKustomizationLines = ({ name, changes }: KustomizationPlan): string[] => [
+  `  create Kustomization ${name}, with ${plural(changes.length, "object")}`,
+  ...changes.filter(isAlwaysShown).map(({ object }) => `    create ${object}`),
+];
 
 function kustomizationLines({ name, held, changes }: KustomizationPlan): string[] {
   const own = changes.filter(installsFlux);

@@ -16,9 +16,11 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     )
     .option("--all", "also back up the PVCs, as `pvc backup` does")
     .action(async (flags: { all?: boolean }) => {
-      const { backupAllCommand } = await import("../../operations/backups/all.js");
-      const { backupCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await (flags.all ? backupAllCommand : backupCommand)(terminal, await shared()));
+      const { backupAllCommand, backupOnlyClusterCommand } =
+        await import("../../operations/backups/all.js");
+      end(
+        await (flags.all ? backupAllCommand : backupOnlyClusterCommand)(terminal, await shared()),
+      );
     });
   backups
     .command("setup")

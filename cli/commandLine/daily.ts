@@ -13,8 +13,10 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("--take-over", "take over VMs and cluster objects that the state lacks")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
       const { upCommand } = await import("../../operations/deploy/up.js");
+      const { commitBackupsOfNewApps: amendTree } =
+        await import("../../operations/setup/backups/newApps.js");
       const { target, args } = await sharedWith(options);
-      end(await upCommand(terminal, { yes: false, ...flags, ...target }, args));
+      end(await upCommand(terminal, { yes: false, ...flags, ...target, amendTree }, args));
     });
 
   program

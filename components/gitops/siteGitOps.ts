@@ -63,7 +63,8 @@ export async function readSiteGitOps(
       : read.seeds,
     tree,
     forecaster:
-      read.reading && fluxForecaster(read.reading, tree, managesFlux, site.cluster?.retainVolumes),
+      read.reading &&
+      fluxForecaster(read.reading, tree, managesFlux, site.cluster?.retainVolumes, read.seeds),
     settings: gitOps.settings,
     watched:
       gitOps.flux === undefined && gitOps.tree && read.repository

@@ -1,4 +1,4 @@
-/** `pulumi-microvm backup --all`: backs up the cluster, and then the claims. */
+/** `pulumi-microvm backup`: backs up the cluster, and with `--all` also the PVCs. */
 import { needsNoBackup } from "../../clients/k8up/health";
 import { listBackupSchedules } from "../../clients/k8up/objects";
 import type { ObjectApi } from "../../clients/kube/objectClient";
@@ -21,6 +21,15 @@ import { backupCommand } from "./cluster/backup";
 export interface BackupParts {
   cluster: boolean;
   claims: boolean;
+}
+
+export async function backupOnlyClusterCommand(
+  terminal: Terminal,
+  flags: StackFlags,
+): Promise<ExitCode> {
+  const code = await backupCommand(terminal, flags);
+  terminal.note(`The data in PVCs was left out. To include it: ${ownCommand("backup --all")}`);
+  return code;
 }
 
 /** Exits with 5 if a claim is left out, because its namespace has no schedule. */

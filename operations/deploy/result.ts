@@ -1,5 +1,6 @@
 /** What `up` and `apply` tell the ending: the effects of their plan, and the next step. */
 import { ownCommand } from "../../contract/commands";
+import { readNotices } from "../../contract/notices";
 import { list } from "../../contract/plural";
 import type { Baseline, OpenSite } from "../ending/baseline";
 import { openSiteAndEnd } from "../ending/ending";
@@ -24,7 +25,7 @@ import { doubtAboutRepository, findRepositoryLack } from "./repository";
 
 /** An `up` that has succeeded. */
 export interface FinishedUp {
-  flags: StackFlags;
+  flags: StackFlags & { reminder?: string | undefined };
   plan: Reported;
   run: Pick<Reported, "events" | "notices">;
   before: Baseline | "unchanged";
@@ -47,6 +48,8 @@ export function endUp(terminal: Terminal, up: FinishedUp): Promise<ExitCode> {
     details: [
       ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
       ...staleKubeconfigLines(model),
+      ...(isUnchanged ? [] : readNotices(plan.notices)("backupMismatch").map(({ text }) => text)),
+      ...(flags.reminder === undefined ? [] : [flags.reminder]),
     ],
     reported: observed.faults,
     ...(isUnchanged && { surveys: observed.surveys }),

@@ -23,6 +23,7 @@ import { hasUnconfirmedLoss } from "../pulumi/confirmation";
 import { runPulumiUp } from "../pulumi/engine";
 import type { EngineRun, EngineTarget, PulumiRunOutput } from "../pulumi/engine";
 import type { EngineDiagnostic } from "../pulumi/events";
+import { overridesSite } from "../pulumi/options";
 import { refuseLockedStack } from "../pulumi/stackLock";
 import { watchState, exportAfterSuccessfulUp } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
@@ -43,11 +44,27 @@ import type { FinishedUp } from "./result";
 interface RunFlags extends EngineTarget {
   /** Another command goes on afterwards. It gets the effects of the plan for its own ending. */
   asStep?: (planned: PlannedEffects) => void;
+  /** One more of the last lines. */
+  reminder?: string | undefined;
 }
 
 interface UpFlags extends RunFlags {
   yes: boolean;
   takeOver?: boolean;
+  /** May commit what the notices of a plan ask for. The plan is then made again. */
+  amendTree?: (
+    terminal: Terminal,
+    flags: StackFlags,
+    notices: string,
+  ) => Promise<TreeAmendment | undefined>;
+}
+
+/** A commit that `up` has added to those of the user. */
+export interface TreeAmendment {
+  /** For the last lines. */
+  reminder: string;
+  /** Called unless the user agrees to the plan. */
+  undo: () => Promise<void>;
 }
 
 export function upCommand(
@@ -68,22 +85,35 @@ async function planAndApply(
   check?: (plan: Reported) => void,
 ): Promise<ExitCode> {
   const [requireSameState] = await Promise.all([watchState(flags, "up"), refuseLockedStack(flags)]);
-  const { plan, exported } = await planBesideState(terminal, flags, args);
-  showPlanOrRefuse(terminal, plan, "");
-  if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
-  check?.(plan);
-  await checkPlanAgainstBackups(terminal, flags, plan.model);
+  const { plan: first, exported } = await planBesideState(terminal, flags, args);
+  const isDeployable = first.hash !== undefined && first.refusals.length === 0;
+  const mayAmend = isDeployable && !overridesSite(args);
+  const amendment = mayAmend ? await flags.amendTree?.(terminal, flags, first.notices) : undefined;
 
-  const agreed = await obtainConsent(terminal, flags, plan);
+  let agreed: Reported | undefined;
+  try {
+    const plan = amendment
+      ? await makePreviewReport(terminal, flags, args, ownCommand("up"))
+      : first;
+    showPlanOrRefuse(terminal, plan, "");
+    if (plan.hash === undefined) return endAfterFailedPreview(terminal, plan);
+    check?.(plan);
+    await checkPlanAgainstBackups(terminal, flags, plan.model);
+    agreed = await obtainConsent(terminal, flags, plan);
+  } finally {
+    if (agreed === undefined) await amendment?.undo();
+  }
   if (agreed === undefined) return EXIT.notReviewed;
+
   const state = exported === undefined ? undefined : parseStackExport(exported);
   if (exported !== undefined && isAlreadyRecorded(agreed, exported)) {
     return end(terminal, flags, { plan: agreed, run: agreed, before: "unchanged", state });
   }
   const before = await takeBaselineOfPlan(terminal, flags, agreed, state);
   await requireSameState();
+  const run = { ...flags, args, reminder: amendment?.reminder };
   return withLockCleanup(flags, (onStart) =>
-    applyPlan(terminal, { ...flags, args, onStart }, agreed, before),
+    applyPlan(terminal, { ...run, onStart }, agreed, before),
   );
 }
 
@@ -214,8 +244,10 @@ export async function applyPlan(
     for (const line of describeInterruptedMoves(plan.notices, recording.events))
       terminal.note(line);
   }
+  // The command of which this run is a step names itself.
+  const next = run.asStep ? "" : ` Continue with: ${ownCommand("up")}`;
   const advice = recording.isCancelled
-    ? `Cancelled. The state has the completed steps. Continue with: ${ownCommand("up")}`
+    ? `Cancelled. The state has the completed steps.${next}`
     : stateAccessRemedy(recording.stderr);
   if (advice !== undefined) terminal.note(advice);
   return hasUnconfirmedLoss(recording.notices) ? EXIT.notReviewed : EXIT.failed;

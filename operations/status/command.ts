@@ -2,7 +2,6 @@
  * `pulumi-microvm status`: the current state of the hosts, as the provider reads it, compared
  * with the state, the site file and the last run. Changes nothing.
  */
-import { knownRows } from "../../base/reading";
 import { parseUrn } from "../../base/urn";
 import { pause } from "../../base/wait";
 import { readStackState } from "../stack/state";
@@ -38,7 +37,7 @@ export async function statusCommand(terminal: Terminal, flags: StatusFlags): Pro
         observeStack(state, flags, signal),
       );
       if (found === undefined) return true;
-      const unfinished = await findUnfinishedWork(terminal, flags, state, knownRows(found.vms));
+      const unfinished = await findUnfinishedWork(terminal, flags, state, found);
       // Ctrl-C also ends the `pulumi` that reads the history.
       if (signal.aborted) return true;
       code = show(terminal, flags, { ...found, ...unfinished });

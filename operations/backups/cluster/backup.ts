@@ -45,21 +45,21 @@ export async function backUpClusterAndReport(
   return made.uncopied.size === 0 && isStored;
 }
 
-/** Returns false if the upload to the store or the pruning has failed, or if that is unknown. */
+/** Returns false if the upload to the bucket or the pruning has failed, or if that is unknown. */
 async function reportUpload(terminal: Terminal, context: Context, name: string): Promise<boolean> {
   const objects = context.pool.cluster().objects(context);
   const check = await takeReading("the upload", observeDailyCheck(objects));
   if (!check.isRead) {
     terminal.note(
-      `whether a store has it is unknown: ${check.reason}\n` +
+      `whether a bucket has it is unknown: ${check.reason}\n` +
         `  When the API answers, this shows the upload: ${ownCommand("status")}`,
     );
     return false;
   }
   const upload = check.value?.upload;
   if (upload?.name !== name) return true;
-  if (upload.fault === "") terminal.print("The store has it too.");
-  else terminal.note(`the upload to the store has failed: ${upload.fault}`);
+  if (upload.fault === "") terminal.print("Uploaded to the bucket.");
+  else terminal.note(`the upload to the bucket has failed: ${upload.fault}`);
   if (upload.pruneFault)
     terminal.note(`the pruning of older backups has failed: ${upload.pruneFault}`);
   return upload.fault === "" && !upload.pruneFault;

@@ -25,7 +25,7 @@ export function fluxDataLossItems(plan: FluxPlan | undefined): string {
   const wayBack = `Their data stays. To use it again, run ${code(reattachAdvice())}`;
   return [
     dataItem("Data that Flux deletes", losses, code(advice)),
-    dataItem("Claims whose volumes are released", released, wayBack),
+    dataItem("PVCs whose volumes are released", released, wayBack),
   ]
     .filter(Boolean)
     .join("\n");

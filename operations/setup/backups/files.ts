@@ -7,46 +7,29 @@
  *     claim-backups/prod/check/          the daily check, and the address for the controllers
  */
 import { existsSync, readFileSync } from "node:fs";
-import { basename, dirname, join, relative } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { parse, parseAllDocuments, parseDocument } from "yaml";
+import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { sha256 } from "../../../base/hash";
 import { shownPath } from "../../../base/project";
-import { locateTreeRepository } from "../../../gitops/readGitOps";
-import { mapAt, textAt } from "../../../gitops/tree/json";
-import type { JsonMap } from "../../../gitops/tree/json";
-import { FLUX_NAMESPACE, SETTINGS_MAP } from "../../../gitops/tree/pulumiObjects";
+import { BACKUP_SECRET_NAME } from "../../../contract/claimBackups";
 import { backupFilePaths } from "../../../site/gitops/backups";
-import type { BackupFilePaths } from "../../../site/gitops/backups";
-import type { GitOpsTreeModel } from "../../../site/gitops/model";
 import { failUsage } from "../../terminal/errors";
 import { readIfExists } from "../init/repository";
+import { listedNamespaces, renewBackupList } from "./list";
+import type { BackupListRequest } from "./list";
 import {
   refuseJobsWithoutRun,
   generateCheckObjects,
   generateNamespaceObjects,
   generateOperatorObjects,
-  kubeYamlDocument,
   newBackupSchedule,
   readBackupTemplate,
   renewBackupSchedule,
 } from "./manifests";
 import { encryptBackupSecret } from "./secrets";
-import {
-  BACKUP_ADDRESS_REMEDY,
-  BACKUP_SECRET_NAME,
-  k8upBackend,
-  readStoreCredentials,
-} from "./store";
+import { BACKUP_ADDRESS_REMEDY, k8upBackend, readStoreCredentials } from "./store";
 import type { BackupStore } from "./store";
-
-const OPERATOR = "k8up";
-const ACCESS = "backup-store";
-const CHECK = "backup-check";
-const LIST_HEAD =
-  "# K8up, and the namespaces that it backs up. `pulumi-microvm backup setup` adds\n" +
-  "# new ones. When you remove a namespace, remove its Kustomization here, and run it again.\n";
 
 /** The kustomization.yaml of a directory. Without one, Flux applies all files there. */
 export const findKustomizeFile = (directory: string): string | undefined =>
@@ -54,13 +37,9 @@ export const findKustomizeFile = (directory: string): string | undefined =>
     .map((name) => join(directory, name))
     .find((file) => existsSync(file));
 
-export interface BackupFilesRequest {
-  tree: GitOpsTreeModel;
-  /** Flux's root Kustomization. The new ones get its source and its key. */
-  root: JsonMap;
+export interface BackupFilesRequest extends BackupListRequest {
   /** Undefined: the tree has it already. */
   store: BackupStore | undefined;
-  namespaces: readonly string[];
   /** NAMESPACE/NAME of the PVC of the site's own Gitea, which needs no backup. */
   giteaClaim: string | undefined;
   env: NodeJS.ProcessEnv;
@@ -80,7 +59,7 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Plan
   const { tree, store, env } = request;
   const paths = backupFilePaths(tree);
   const requireStore = (): BackupStore =>
-    store ?? failUsage("the tree has no backups of claims yet", BACKUP_ADDRESS_REMEDY);
+    store ?? failUsage("the tree has no backups of PVCs yet", BACKUP_ADDRESS_REMEDY);
   const files = new Map<string, string>();
   const update = (file: string, text: string): void => {
     if (text !== readIfExists(file)) files.set(file, text);
@@ -103,7 +82,7 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Plan
   }
   const namespaces = [
     ...new Set([...listedNamespaces(readIfExists(paths.list) ?? ""), ...request.namespaces]),
-  ];
+  ].filter((name) => request.dropped?.includes(name) !== true);
   update(paths.operatorObjects, generateOperatorObjects(namespaces));
   const check = generateCheckObjects(renewed, namespaces, request.giteaClaim);
   if (check !== undefined) update(paths.checkObjects, check);
@@ -111,7 +90,7 @@ export async function planBackupFiles(request: BackupFilesRequest): Promise<Plan
   for (const file of [paths.operator, paths.upkeep, ...(check ? [paths.check] : [])]) {
     if (!existsSync(file)) files.set(file, readBackupTemplate(basename(file)));
   }
-  update(paths.list, listText(request, paths, check !== undefined));
+  update(paths.list, renewBackupList(request, check !== undefined));
   const indexed = [paths.namespaceObjects, paths.operatorObjects, paths.upkeep, paths.list];
   if (files.has(paths.ping)) indexed.push(paths.ping);
   for (const file of indexed) {
@@ -133,77 +112,6 @@ function refuseOtherStore(file: string, store: BackupStore): void {
     "Omit the address to keep it. To change it, edit that file, " +
       "and the credentials beside it with sops.",
   );
-}
-
-export const listedNamespaces = (list: string): string[] =>
-  parseAllDocuments(list)
-    .filter((one) => one.getIn(["metadata", "name"]) !== ACCESS)
-    .map((one) => one.getIn(["spec", "targetNamespace"]))
-    .filter((name) => typeof name === "string");
-
-/** Leaves only the credentials and the certificates of the directory `namespace`. */
-const WITHOUT_K8UP_OBJECTS = {
-  target: { group: "k8up.io" },
-  patch: "$patch: delete\napiVersion: k8up.io/v1\nkind: Schedule\nmetadata: { name: any }\n",
-};
-
-/** The file with a Kustomization for each namespace, and two for the daily check. */
-function listText(
-  { tree, root, namespaces }: BackupFilesRequest,
-  paths: BackupFilePaths,
-  hasCheck: boolean,
-): string {
-  const repository = locateTreeRepository(tree).directory;
-  const account = textAt(root, "spec", "serviceAccountName");
-  const kustomization = (name: string, file: string, more: object): string => {
-    const spec = {
-      interval: "10m",
-      retryInterval: "30s",
-      path: `./${relative(repository, dirname(file))}`,
-      prune: true,
-      ...(account !== "" && { serviceAccountName: account }),
-      sourceRef: mapAt(root, "spec", "sourceRef"),
-      ...more,
-    };
-    const metadata = { name, namespace: FLUX_NAMESPACE };
-    const object = {
-      apiVersion: "kustomize.toolkit.fluxcd.io/v1",
-      kind: "Kustomization",
-      metadata,
-      spec,
-    };
-    return kubeYamlDocument(object);
-  };
-  const present = readIfExists(paths.list);
-  const listed = listedNamespaces(present ?? "");
-  const common = {
-    decryption: mapAt(root, "spec", "decryption"),
-    postBuild: { substituteFrom: [{ kind: "ConfigMap", name: SETTINGS_MAP.metadata.name }] },
-    dependsOn: [{ name: OPERATOR }],
-  };
-  const added = namespaces
-    .filter((namespace) => !listed.includes(namespace))
-    .map((namespace) =>
-      kustomization(kustomizationName(namespace), paths.schedule, {
-        targetNamespace: namespace,
-        ...common,
-      }),
-    );
-  const names = parseAllDocuments(present ?? "").map((one) => one.getIn(["metadata", "name"]));
-  if (hasCheck && !names.includes(ACCESS)) {
-    const access = { targetNamespace: OPERATOR, patches: [WITHOUT_K8UP_OBJECTS], ...common };
-    added.push(kustomization(ACCESS, paths.schedule, access));
-  }
-  if (hasCheck && !names.includes(CHECK)) added.push(kustomization(CHECK, paths.check, common));
-  if (present !== undefined && added.length === 0) return present;
-  const start = present ?? LIST_HEAD + kustomization(OPERATOR, paths.operator, { wait: true });
-  return `${start.trimEnd()}\n${added.join("")}`;
-}
-
-/** Flux puts the name into a label, which has at most 63 characters. */
-function kustomizationName(namespace: string): string {
-  const name = `backups-${namespace}`;
-  return name.length <= 63 ? name : name.slice(0, 55) + sha256(namespace).slice(0, 8);
 }
 
 /** Adds a file to a kustomization.yaml that lacks it. */

@@ -14,6 +14,7 @@ import type { Document } from "yaml";
 import { shownPath } from "../../../base/project";
 import { CRON_SYNTAX, findJobWithoutRun, longestBackupAgeMs } from "../../../clients/k8up/cron";
 import { SCHEDULED_JOBS, parseBackupSchedule } from "../../../clients/k8up/objects";
+import type { BackupSchedule } from "../../../clients/k8up/objects";
 import { resticKeepOptions } from "../../../clients/k8up/retention";
 import { describeStoreAccess } from "../../../clients/k8up/storeAccess";
 import { assembleScript } from "../../../clients/ssh/script";
@@ -32,7 +33,7 @@ import type { BackupStore } from "./store";
 /** Without it, Flux would expand `${` in a script or a password. */
 export const WITHOUT_SUBSTITUTION = { "kustomize.toolkit.fluxcd.io/substitute": "disabled" };
 
-const GENERATED_HEAD = "# Do not edit: the command `claims add-backups` replaces this file.\n";
+const GENERATED_HEAD = "# Do not edit: the command `backup setup` replaces this file.\n";
 const WRAPPER_VARIABLES = `${RESTIC_WRAPPER}-env`;
 const DEADLINE = ["spec", "backup", "activeDeadlineSeconds"];
 /** The deadline that 0.10.0 wrote. It ends a first backup of 108 GB at 20 Mbit/s. */
@@ -84,6 +85,18 @@ export const generateNamespaceObjects = (): string =>
   configMap({ name: WRAPPER_VARIABLES }, { RESTIC_BINARY: `/${RESTIC_WRAPPER}/restic` }) +
   configMap({ name: RESTIC_WRAPPER }, { restic: readBackupTemplate("restic-wrapper.sh") });
 
+const firstSchedule = (text: string): BackupSchedule | undefined =>
+  parseAllDocuments(text)
+    .filter((one) => one.get("kind") === "Schedule")
+    .flatMap((one) => parseBackupSchedule(one.toJS()) ?? [])[0];
+
+/** The address of a stack's repository. Undefined if only K8up's pods can reach it. */
+export function repositoryOfSchedule(scheduleText: string, ofStack: string): string | undefined {
+  const schedule = firstSchedule(scheduleText);
+  const access = schedule && describeStoreAccess(schedule);
+  return access?.repository.replace(`\${${BACKUP_PATH_SETTING}}`, ofStack);
+}
+
 /**
  * The script, the rights and the settings of the daily check, for the text of a schedule. Undefined
  * if only K8up's pods can reach its store.
@@ -93,9 +106,7 @@ export function generateCheckObjects(
   namespaces: readonly string[],
   giteaClaim?: string,
 ): string | undefined {
-  const [schedule] = parseAllDocuments(scheduleText)
-    .filter((one) => one.get("kind") === "Schedule")
-    .flatMap((one) => parseBackupSchedule(one.toJS()) ?? []);
+  const schedule = firstSchedule(scheduleText);
   const access = schedule && describeStoreAccess(schedule);
   if (schedule === undefined || access === undefined) return undefined;
   const settings = kubeYamlDocument({

@@ -3,11 +3,12 @@ import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { runProgram } from "../../../base/process";
 import type { Finished } from "../../../base/process";
 import { ownCommand } from "../../../contract/commands";
+import { list } from "../../../contract/plural";
 import { NO_REPOSITORY, resticCause, resticEnvironment } from "../../backups/cluster/store";
 import { failUsage } from "../../terminal/errors";
 import { runInterruptibly } from "../../terminal/interrupt";
 import { checkRestic } from "../../terminal/programs";
-import { BUCKET_IN_PATH } from "./store";
+import { BUCKET_IN_PATH, loginVariables } from "./store";
 
 const WRONG_PASSWORD = 12;
 /** restic would repeat a refused request for 15 minutes. */
@@ -71,8 +72,8 @@ function refuseRepository(repository: string, { code, stderr }: Finished): never
   }
   failUsage(
     `${repository} cannot be used; nothing was committed:\n${resticCause(stderr)}`,
-    `Check the address, and the variables that ${ownCommand("backup setup --help")} lists.\n` +
+    `Check the address, ${list(loginVariables(repository))}.\n` +
       "  If only the cluster reaches it, or it has a private CA, begin with: " +
-      ownCommand("claims add-backups ADDRESS"),
+      ownCommand("pvc add-backups ADDRESS"),
   );
 }

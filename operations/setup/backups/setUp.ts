@@ -20,20 +20,10 @@ import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
-import { bareStackName } from "../../terminal/target";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
-import {
-  DATABASE_ADVICE,
-  KEPT_CREDENTIALS,
-  NO_ALARM,
-  NO_CHECK,
-  describeClusterBackups,
-  describeCommit,
-  printAddedBackups,
-} from "./addBackups";
-import { listedNamespaces } from "./files";
-import { hasPingUrl } from "./secrets";
+import { describeAddedBackups, describeCommit, describeFinishedSetUp } from "./report";
+import { readPingUrl } from "./secrets";
 import { addBackupsToTree } from "./tree";
 import type { BackupsInTree } from "./tree";
 
@@ -52,14 +42,14 @@ export async function backupSetUpCommand(
   address: string | undefined,
   { namespace: named = [], yes = false, ...flags }: BackupSetUpFlags,
 ): Promise<ExitCode> {
-  const added = await addBackupsToTree(terminal, flags, { address, named, provesStore: true });
+  const url = readPingUrl(process.env);
+  const added = await addBackupsToTree(terminal, flags, { address, named, url, provesStore: true });
   // Such a site has no cluster of its own. Each copy gets the backups with its next `copy up`.
   if (added.site.copies !== undefined) {
-    printAddedBackups(terminal, added);
+    terminal.print(describeAddedBackups(added, flags));
     return EXIT.done;
   }
   terminal.print(describeCommit(added));
-  if (address !== undefined && !added.hasNewCredentials) terminal.note(KEPT_CREDENTIALS);
 
   const again = ["backup setup", ...named.map((name) => `-n ${name}`)].join(" ");
   const before = await openSiteForBaseline(terminal, flags);
@@ -77,7 +67,7 @@ export async function backupSetUpCommand(
     terminal.note(`The backups are not set up yet. To continue: ${ownCommand(again)}`);
     return code;
   }
-  terminal.print(`\n${describeBackups(added, flags)}\n`);
+  terminal.print(`\n${describeFinishedSetUp(added, flags)}`);
   const words = {
     good: `The backups of ${flags.stack} are set up.`,
     done: `The first backups of ${flags.stack} are made`,
@@ -95,7 +85,7 @@ const readListFile = ({ tree }: BackupsInTree): string =>
 
 const partsToBackUp = (added: BackupsInTree): BackupParts => ({
   cluster: withClusterBackups(added.site).cluster?.backup !== undefined,
-  claims: listedNamespaces(readListFile(added)).length > 0,
+  claims: added.namespaces.length > 0,
 });
 
 /** Waits until each Kustomization of the backups has applied the commit that the root has. */
@@ -154,23 +144,4 @@ export function describeUnapplied(
     const ready = status.conditions.find(({ type }) => type === "Ready");
     return `${name}: ${ready?.message ?? "it has not begun"}`;
   });
-}
-
-function describeBackups(added: BackupsInTree, { stack }: StackFlags): string {
-  const { site, tree, ofStack, repository, hasCheck, hasStackKey } = added;
-  const toKeep = [
-    `this repository, with Pulumi.${bareStackName(stack)}.yaml`,
-    "the passphrase of the stack",
-    ...(hasStackKey ? [] : ["the age key that decrypts the tree"]),
-    "your SSH key for the hosts",
-  ];
-  return [
-    ...(repository ? [`The address of the backups:\n  ${repository}`] : []),
-    hasCheck ? describeClusterBackups(site) : NO_CHECK,
-    ...(hasCheck && !hasPingUrl(tree, ofStack) ? [NO_ALARM] : []),
-    ...(partsToBackUp(added).claims
-      ? [DATABASE_ADVICE]
-      : [`No app of the tree has a claim yet. When one has, run: ${ownCommand("backup setup")}`]),
-    ["Keep these away from the hosts. They open all backups:", ...toKeep].join("\n  - "),
-  ].join("\n\n");
 }

@@ -1,11 +1,10 @@
 /** The place of the backups: its address, its credentials, and their form for K8up. */
 import { randomBytes } from "node:crypto";
-import { BACKUP_PATH_SETTING } from "../../../contract/claimBackups";
+import { BACKUP_PATH_SETTING, BACKUP_SECRET_NAME } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
 import { failUsage } from "../../terminal/errors";
 
-export const BACKUP_SECRET_NAME = "claim-backups";
 export const BACKUP_ADDRESS_REMEDY =
   "Pass s3:https://HOST/BUCKET for a bucket, or rest:https://HOST for a restic server.";
 
@@ -62,6 +61,10 @@ const LOGINS = {
   rest: { RESTIC_REST_USERNAME: "BACKUP_REST_USER", RESTIC_REST_PASSWORD: "BACKUP_REST_PASSWORD" },
 };
 const OPTIONAL = { RESTIC_PASSWORD: "BACKUP_PASSWORD", AWS_DEFAULT_REGION: "BACKUP_REGION" };
+
+/** The variables with the user's keys for a repository. */
+export const loginVariables = (repository: string): string[] =>
+  Object.values(LOGINS[repository.startsWith("s3:") ? "s3" : "rest"]);
 
 /** The entries of the Secret. */
 export function readStoreCredentials(

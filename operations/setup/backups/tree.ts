@@ -1,11 +1,18 @@
 /** Writes the backups into the GitOps tree, and commits them. */
-import { existsSync } from "node:fs";
-import { gitOutput } from "../../../base/git";
+import { existsSync, readFileSync } from "node:fs";
 import { shownPath } from "../../../base/project";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import { BACKUP_PATH_SETTING } from "../../../contract/claimBackups";
-import { errorText } from "../../../contract/errors";
+import type { BackupScope } from "../../../contract/claimBackups";
 import { DOCS } from "../../../contract/manual";
+import {
+  POD_SECURITY_LABEL,
+  RESTRICTED_CAUSE,
+  RESTRICTED_REMEDY,
+  findNamespacesWithData,
+  findUnmountableClaims,
+  podSecurityInTree,
+} from "../../../gitops/backups/namespaces";
 import { dig, textAt } from "../../../gitops/tree/json";
 import { isSame, kubeKey } from "../../../gitops/tree/objects";
 import type { TreeObject } from "../../../gitops/tree/objects";
@@ -20,28 +27,31 @@ import { withClusterApi } from "../../stack/releasedVolumes";
 import { giteaClaimInSite } from "../../stack/giteaClaim";
 import { readSiteModel, siteFile } from "../../stack/site";
 import { readTreeOffline } from "../../stack/tree";
-import { CliError, EXIT, failUsage } from "../../terminal/errors";
+import { failUsage } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
-import { writeAtomically } from "../init/repository";
+import { readIfExists } from "../init/repository";
+import { commitBackupFiles, refuseUncommittedEdits } from "./commit";
 import { findKustomizeFile, planBackupFiles } from "./files";
-import {
-  POD_SECURITY_LABEL,
-  findNamespacesWithData,
-  findUnmountableClaims,
-  podSecurityInTree,
-} from "./namespaces";
+import { listedNamespaces, recordedScope } from "./list";
+import { repositoryOfSchedule } from "./manifests";
 import { openOrCreateRepository } from "./repository";
-import { readPingUrl, renewPingSecret } from "./secrets";
+import { renewPingSecret } from "./secrets";
 import { parseBackupStore, repositoryInStore } from "./store";
 
 export interface BackupRequest {
   /** Undefined: the tree has it already. */
-  address: string | undefined;
-  /** Empty: those of the tree's apps that can have claims. */
+  address?: string | undefined;
+  /** The namespaces to add. Empty: those of all apps, unless the owner has chosen some. */
   named: readonly string[];
+  /** Only for `up`: the namespaces that are deleted. It adds none but those that it names. */
+  dropped?: readonly string[];
   /** Whether a new address and its keys are tried from this machine first. */
-  provesStore: boolean;
+  provesStore?: boolean;
+  /** The new URL for the alarm. */
+  url?: string | undefined;
+  /** Of the commit. */
+  subject?: string;
 }
 
 export interface BackupsInTree {
@@ -51,24 +61,27 @@ export interface BackupsInTree {
   rootName: string;
   /** The directory of this stack in the store. */
   ofStack: string;
-  /** Undefined if the request had no address. */
+  /** Undefined if only K8up's pods reach it. */
   repository: string | undefined;
-  hasNewCredentials: boolean;
+  /** `kept`: the request had an address, but the tree had credentials already. */
+  credentials: "new" | "kept" | "unasked";
   hasStackKey: boolean;
   hasCheck: boolean;
+  /** All that have backups now. */
   namespaces: readonly string[];
-  committed: string[];
+  scope: BackupScope | undefined;
+  isCommitted: boolean;
 }
 
 export async function addBackupsToTree(
   terminal: Terminal,
   flags: StackFlags,
-  { address, named, provesStore }: BackupRequest,
+  { address, named, dropped, provesStore, url, subject = "Back up PVCs with K8up" }: BackupRequest,
 ): Promise<BackupsInTree> {
   const store = address === undefined ? undefined : parseBackupStore(address);
-  const url = readPingUrl(process.env);
   const stackSite = await siteFile(flags);
-  const site = readSiteModel(terminal, stackSite);
+  // The plan shows the warnings about the site.
+  const site = readSiteModel({ ...terminal, note: () => undefined }, stackSite);
   const { gitOps, tree } = requireTree(site);
   const ofStack = claimBackupPath(stackSite);
   const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: ofStack };
@@ -78,27 +91,34 @@ export async function addBackupsToTree(
   const withData = await findNamespacesWithData(read.objects, seeds);
   const hasCopies = site.copies !== undefined;
   await refuseUnfitTree(read, tree, hasCopies ? undefined : ofStack);
-  const namespaces = named.length > 0 ? named : withData;
-  for (const name of namespaces) {
+  for (const name of named) {
     const level = await podSecurityInTree(read.objects, name);
-    const isKnown = level !== undefined || withData.includes(name);
+    const isKnown = level !== undefined || withData.has(name);
     refuseRestricted(name, isKnown ? level : await podSecurityInCluster(terminal, flags, name));
   }
+  const paths = backupFilePaths(tree);
+  const scope = chooseScope(readIfExists(paths.list), named);
+  const addsAll = scope === "all" && named.length === 0 && dropped === undefined;
+  const namespaces = addsAll
+    ? await withoutRestricted(terminal, read, [...withData.keys()])
+    : named;
 
   const root = read.root ?? {};
   const ping = url && !hasCopies ? await renewPingSecret(flags, tree, ofStack, url) : undefined;
   const giteaClaim = giteaClaimInSite(site);
-  const request = { tree, root, store, namespaces, giteaClaim, env: process.env, ping };
-  const { files, credentials } = await planBackupFiles(request);
+  const request = { tree, root, store, namespaces, dropped, scope, giteaClaim, ping };
+  const { files, credentials } = await planBackupFiles({ ...request, env: process.env });
   await refuseUncommittedEdits(tree, files);
   const repository = store && repositoryInStore(store, ofStack);
   // Each copy has a repository of its own.
   if (provesStore && !hasCopies && repository && credentials) {
-    await terminal.during("opening the store", () =>
+    await terminal.during("opening the bucket", () =>
       openOrCreateRepository(repository, credentials),
     );
   }
-  const committed = await writeAndCommit(tree, files);
+  // Without its new password, nothing would open the repository that was just created.
+  const onFailure = credentials === undefined ? "restore" : "keep";
+  const isCommitted = await commitBackupFiles(tree, files, subject, onFailure);
   for (const warning of await findUnmountableClaims(read.objects, namespaces)) {
     terminal.note(`warning: ${warning}`);
   }
@@ -107,19 +127,26 @@ export async function addBackupsToTree(
     tree,
     rootName: textAt(root, "metadata", "name"),
     ofStack,
-    repository,
-    hasNewCredentials: credentials !== undefined,
+    repository: repositoryOfSchedule(readFileSync(paths.schedule, "utf8"), ofStack),
+    credentials: credentials ? "new" : store ? "kept" : "unasked",
     hasStackKey: ageKey !== undefined,
-    hasCheck: existsSync(backupFilePaths(tree).check),
-    namespaces,
-    committed,
+    hasCheck: existsSync(paths.check),
+    namespaces: listedNamespaces(readFileSync(paths.list, "utf8")),
+    scope,
+    isCommitted,
   };
+}
+
+/** The first setup decides. With the list of an earlier release, the first one without names. */
+function chooseScope(list: string | undefined, named: readonly string[]): BackupScope | undefined {
+  if (named.length === 0) return recordedScope(list ?? "") ?? "all";
+  return list === undefined ? "listed" : recordedScope(list);
 }
 
 export function requireTree({ gitOps }: SiteModel): { gitOps: GitOpsModel; tree: GitOpsTreeModel } {
   if (gitOps?.tree !== undefined && gitOps.flux !== undefined) return { gitOps, tree: gitOps.tree };
   failUsage(
-    "backups of claims need gitops.tree and gitops.flux in the site file",
+    "backups of PVCs need gitops.tree and gitops.flux in the site file",
     `Set up Flux first: ${DOCS}/gitops.md#set-up-flux`,
   );
 }
@@ -182,48 +209,22 @@ async function podSecurityInCluster(
 
 function refuseRestricted(namespace: string, level: string | undefined): void {
   if (level !== "restricted") return;
-  failUsage(
-    `the namespace ${namespace} forbids pods that run as root, and only root can read every file`,
-    `Set its label ${POD_SECURITY_LABEL} to baseline. Or name only other namespaces with -n.`,
-  );
+  failUsage(`the namespace ${namespace} ${RESTRICTED_CAUSE}`, RESTRICTED_REMEDY);
 }
 
-/** The commit would take them along. Our own files may be those of an interrupted run. */
-async function refuseUncommittedEdits(
-  tree: GitOpsTreeModel,
-  files: ReadonlyMap<string, string>,
-): Promise<void> {
-  const own = Object.values(backupFilePaths(tree));
-  for (const file of files.keys()) {
-    if (own.includes(file) || !(await git(tree, "status", "--porcelain", "--", file)).trim())
-      continue;
-    failUsage(`${shownPath(file)} has uncommitted changes`, "Commit them, and repeat the command.");
-  }
-}
-
-const git = ({ directory }: GitOpsTreeModel, ...args: string[]): Promise<string> =>
-  gitOutput(directory, ["--literal-pathspecs", ...args]);
-
-/** Commits only the files of the backups, also those of an interrupted run. Returns their paths. */
-async function writeAndCommit(
-  tree: GitOpsTreeModel,
-  files: ReadonlyMap<string, string>,
+/** One such namespace must not keep the others from their backups. */
+async function withoutRestricted(
+  terminal: Terminal,
+  { objects }: FluxTree,
+  namespaces: readonly string[],
 ): Promise<string[]> {
-  const own = Object.values(backupFilePaths(tree));
-  for (const [file, text] of files) writeAtomically(file, text, 0o666);
-  const paths = [...new Set([...own, ...files.keys()])].filter((file) => existsSync(file));
-  try {
-    await git(tree, "add", "--force", "--", ...paths);
-    const staged = await git(tree, "diff", "--cached", "--name-only", "-z", "--", ...paths);
-    const changed = staged.split("\0").filter(Boolean);
-    const message = "--message=Back up claims with K8up";
-    if (changed.length > 0) await git(tree, "commit", "--quiet", "--only", message, "--", ...paths);
-    return changed;
-  } catch (error) {
-    throw new CliError(
-      `the files are written, but Git has not committed them: ${errorText(error)}`,
-      EXIT.failed,
-      "Commit them, and repeat the command for the next steps.",
-    );
+  const allowed: string[] = [];
+  for (const name of namespaces) {
+    if ((await podSecurityInTree(objects, name)) !== "restricted") allowed.push(name);
+    else
+      terminal.note(
+        `warning: ${name} is left out: it ${RESTRICTED_CAUSE}.\n  ${RESTRICTED_REMEDY}`,
+      );
   }
+  return allowed;
 }

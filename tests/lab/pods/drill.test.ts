@@ -3,13 +3,25 @@
  * controller has died. The kubelet, containerd, K8up, restic and the S3 server are real. The tests
  * build on each other.
  */
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { blocks, section } from "../../documents";
-import { expectScreen } from "../../screens";
+import { asScreen, expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
 import { caFingerprint, kubectl } from "../cluster";
-import { bootId, execute, failing, ok, on, prepareStack, program, resultOf, until } from "../lab";
+import {
+  MAIN,
+  STACK,
+  bootId,
+  execute,
+  failing,
+  ok,
+  on,
+  prepareStack,
+  program,
+  resultOf,
+  until,
+} from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { expectPodRunsLoadedImage } from "./loadedImage";
@@ -21,10 +33,20 @@ const ITEMS = ["apples", "pears", "plums"];
 const CLAIMS = ["shop/data", "shop/data-archive", "hello/visits"];
 const AT_FIRST = { "vms.kc1.hypervisor": "hv2" };
 const MORE_MEMORY = { ...AT_FIRST, "vms.kw2.memory": "256MiB" };
+const OUTSIDE_CI = ["CI=", "GITHUB_SHA=", "GITHUB_EVENT_PATH="];
+/** What a terminal shows besides stdout: the question, and the finished steps of the run. */
+const LINES_OF_RUN = 6;
 
 const site = new PodSite();
 site.use();
 afterAll(() => reinstallHosts("hv2"));
+
+const manifests = (name: string) => readFileSync(join(__dirname, `${name}.yaml`), "utf8");
+
+const upAsOwner = () => execute("env", ...OUTSIDE_CI, process.execPath, MAIN, STACK, "up", "--yes");
+
+const inWiki = (script: string) =>
+  until("the wiki", 120, () => kubectl("kc1", `-n wiki exec deployment/wiki -- sh -c '${script}'`));
 
 const inApp = (app: string, script: string) =>
   kubectl("kc1", `-n shop exec deployment/${app} -- sh -c '${script}'`);
@@ -58,7 +80,7 @@ async function expectShopOfBackup() {
 
 test("one up leads to apps that answer, and that write to their claims", async () => {
   for (const app of ["shop", "notes"]) {
-    site.addApp(app, readFileSync(join(__dirname, `${app}.yaml`), "utf8"));
+    site.addApp(app, manifests(app));
   }
   await site.set(AT_FIRST);
   const { code, seen } = await watched("up", "--yes", "--skip-preview");
@@ -86,25 +108,45 @@ test("backup setup commits nothing for a wrong key", async () => {
   expect(existsSync(schedule)).toBe(false);
 });
 
-test("backup setup deploys an edit, saves the cluster and each claim, and checks", async () => {
+test("backup setup saves the cluster and each PVC, and checks them, in 40 lines", async () => {
   filesAtBackup = await describeFiles();
   expect(new Set(filesAtBackup.match(/^\w{64}/gm)).size).toBe(2 * ITEMS.length);
   for (const app of ["notes", "cache"]) await inApp(app, "echo saved >/data/text");
-  const boot = await bootId("kw2");
-  site.edit("apps/hello.yaml", "Hello from the lab!", "Good morning!");
-  await site.set(MORE_MEMORY);
   const result = setUpBackups();
   await ok(result);
   const { stdout } = await result;
   for (const claim of CLAIMS) expect(stdout).toContain(`${claim} is backed up`);
   expect(await countPings()).toBe(1);
-  // The worker has restarted with its data.
-  expect(await bootId("kw2")).not.toBe(boot);
-  expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
   // If the new row is there at the end, the data has not come from the backup.
   expect(await callApp(`${SHOP}/add/too-late`)).toBe([...ITEMS, "too-late"].join(" "));
   await inApp("notes", "echo newer >/data/text");
-  expectScreen("docs/backups.md", "setup", stdout.slice(stdout.search(/^\w+\.tar\.gz\.age/m)));
+  const screen = stdout.replace(site.gitOps.tree, "gitops");
+  expectScreen("docs/backups.md", "setup", screen);
+  expect(asScreen(screen).trim().split("\n").length + LINES_OF_RUN).toBeLessThanOrEqual(40);
+});
+
+test("one up deploys edits, and gives backups to a chart in a new namespace", async () => {
+  const chart = join(site.gitOps.tree, "charts", "wiki");
+  mkdirSync(join(chart, "templates"), { recursive: true });
+  writeFileSync(join(chart, "Chart.yaml"), "apiVersion: v2\nname: wiki\nversion: 1.0.0\n");
+  // Its worker will die with the controller.
+  writeFileSync(join(chart, "templates/all.yaml"), manifests("rowsChart").replace("kw1", "kw2"));
+  site.addApp("wiki", manifests("wiki"));
+  site.edit("apps/hello.yaml", "Hello from the lab!", "Good morning!");
+  await site.set(MORE_MEMORY);
+  const boot = await bootId("kw2");
+  const stdout = await upAsOwner();
+  // The worker has restarted with its data.
+  expect(await bootId("kw2")).not.toBe(boot);
+  expect(await callApp(HELLO)).toBe("Good morning! This is visit 2.\n");
+
+  await inWiki("echo first page >/data/text");
+  // This command takes its settings from the Schedule of the namespace.
+  expect(await resultOf("pvc", "backup", "wiki")).toContain("wiki/wiki is backed up");
+  await inWiki("echo unsaved >/data/text");
+  expect(stdout).toContain("is deployed");
+  const lines = stdout.split("\n").filter((line) => /back ?up/i.test(line));
+  expectScreen("docs/backups.md", "new-app", lines.join("\n"));
 });
 
 test("the timer sends the cluster's backup to the store", async () => {
@@ -174,15 +216,15 @@ soakTest("the plans are those of the manual", async () => {
 
 soakTest("a claim gets the data of a chosen backup, and reattach undoes that", async () => {
   const readNotes = () => until("the app", 120, () => inApp("notes", "cat /data/text"));
-  const snapshots = await resultOf("claims", "list", "shop/notes");
+  const snapshots = await resultOf("pvc", "list", "shop/notes");
   const [id = ""] = /\b[\da-f]{8}\b/.exec(snapshots) ?? [];
-  const restore = ["claims", "restore", "shop/notes", "--snapshot", id];
+  const restore = ["pvc", "restore", "shop/notes", "--snapshot", id];
   const { text: plan } = await untilQuestion(...restore);
   const restored = await resultOf(...restore, "--yes");
   expect(await readNotes()).toBe("saved");
 
   const { stdout: status } = await program("status");
-  const [released = ""] = /^Volumes of deleted claims:[^]*?\n\n/m.exec(status) ?? [];
+  const [released = ""] = /^Volumes of deleted PVCs:[^]*?\n\n/m.exec(status) ?? [];
   const reattached = await resultOf("reattach", "shop/notes", "--yes");
   expect(await readNotes()).toBe("newer");
   await ok(program("purge", "shop/notes", "--confirm", "shop/notes"));
@@ -206,12 +248,13 @@ test("the controller's host dies: one edit and one command bring all back", asyn
   expect(text).toMatch(/shop\/cache +has no backup, and starts empty/);
   expect(text).toMatch(/shop\/notes +stays as it is, on kw1/);
 
-  expect(text).toMatch(/The store has it too[^]*shop\/data is backed up/);
+  expect(text).toMatch(/Uploaded to the bucket[^]*shop\/data is backed up/);
 
   expect(await caFingerprint("kc1")).toBe(ca);
   await expectShopOfBackup();
   expect(await inApp("notes", "cat /data/text")).toBe("newer");
   expect(await inApp("cache", "ls /data")).toBe("");
+  expect(await inWiki("cat /data/text")).toBe("first page");
 
   const [plan = ""] = /^hv2 counts as lost[^]*?\n( .*\n)+/m.exec(text) ?? [];
   expectScreen("docs/status.md", "dead-host", status.slice(status.search(/^fault /m)));
@@ -231,7 +274,7 @@ soakTest("all hosts and the state are lost: the repository and the store are eno
   await prepareStack();
   await site.set(AT_FIRST);
   await followScreen(["up"], async (screen) => {
-    expect(screen).toMatch(/creates a new, empty cluster, but the backup .* is in the store/);
+    expect(screen).toMatch(/creates a new, empty cluster, but the backup .* is in the bucket/);
     const draft = join(site.gitOps.tree, "draft.txt");
     writeFileSync(draft, "");
     const refused = await program(...RECOVER).finally(() => rmSync(draft));
@@ -246,7 +289,7 @@ soakTest("all hosts and the state are lost: the repository and the store are eno
 soakTest("without a backup of the cluster, a new one gets the data of the claims", async () => {
   await inApp("notes", "echo saved again >/data/text");
   await kubectl("kc1", "-n shop annotate pvc data data-archive k8up.io/backup=false");
-  await ok(program("claims", "backup", "shop"));
+  await ok(program("pvc", "backup", "shop"));
   await inApp("notes", "echo newest >/data/text");
   await reinstallHosts("hv2");
   site.loseClusterBackups();
@@ -260,5 +303,15 @@ soakTest("without a backup of the cluster, a new one gets the data of the claims
 soakTest("backup setup continues when it is repeated, and backup --all saves both", async () => {
   expect(await ok(setUpBackups())).toMatch(/The tree needs no change[^]*Your URL was called/);
   expectScreen("docs/backups.md", "all", await resultOf("backup", "--all"));
-  expectScreen("docs/backups.md", "check", await resultOf("claims", "check"));
+  expectScreen("docs/backups.md", "check", await resultOf("pvc", "check"));
+});
+
+soakTest("the backups leave with their namespace, and a preview only warns", async () => {
+  site.addApp("home", manifests("rows").split("---\n").slice(0, 2).join("---\n"));
+  const [warning = ""] = /^warning .*no backups.*\n.*/m.exec(await resultOf("preview")) ?? [];
+  expect(await upAsOwner()).toMatch(/keys of the bucket.*: home\n[^]*is deployed/);
+  site.edit("apps/kustomization.yaml", "  - home.yaml\n", "");
+  expect(await upAsOwner()).toMatch(/End the backups of home[^]*is deployed/);
+  expect(await kubectl("kc1", "-n flux-system get kustomizations")).not.toContain("backups-home");
+  expectScreen("docs/backups.md", "no-backups", warning);
 });

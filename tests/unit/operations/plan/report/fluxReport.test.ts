@@ -67,6 +67,32 @@ test("the comment of a refused preview has the plan", () => {
   expect(text).toContain("- `f/other: no access`");
 });
 
+test("a wholly new Kustomization is summed up, but not its PVCs or the bucket's keys", () => {
+  const creating = (name: string, ...objects: string[]) => ({
+    name,
+    held: "",
+    changes: objects.map((object) => change("create", object)),
+  });
+  const preview = previewOf({
+    ...EMPTY,
+    kustomizations: [
+      creating("f/root", "Kustomization f/new", "Kustomization f/heir"),
+      creating("f/new", "PersistentVolumeClaim a/db", "Secret a/claim-backups", "Service a/db"),
+      { name: "f/heir", held: "", changes: [change("move", "Service b/web")] },
+    ],
+  });
+  expect(linesOf(preview).slice(3)).toEqual([
+    "  Kustomization f/root",
+    "    create Kustomization f/heir",
+    "  Kustomization f/heir",
+    "    move Service b/web",
+    "  create Kustomization f/new, with 3 objects",
+    "    create PersistentVolumeClaim a/db",
+    "Namespaces that get the keys of the bucket, for their backups: a",
+  ]);
+  expect(planComment(preview.model, RUN)).toMatch(/keys of the bucket.*`a`/);
+});
+
 test("an empty plan is no change", () => {
   expect(previewOf(EMPTY)).toEqual(build([SAME, END]));
 });
@@ -139,7 +165,7 @@ test("a released claim is listed with the way back, and is no lost data", () => 
     "<yellow>site/prod: 1 volume is released, Flux deletes 1 object and changes 1 object",
     expect.stringContaining("Resources: "),
     "<yellow>volume released: Flux deletes PersistentVolumeClaim shop/db (with shop)",
-    expect.stringContaining("pulumi-microvm reattach NAMESPACE/CLAIM"),
+    expect.stringContaining("pulumi-microvm reattach NAMESPACE/PVC"),
     "Flux makes these changes after the push:",
   ]);
   const text = planComment(preview.model, RUN);

@@ -24,7 +24,7 @@ test("commits only its files, and gives the secrets only to the input of sops", 
   git("add", "notes");
   const { failure, out } = await add(S3);
   expect(failure).toBeUndefined();
-  expect(out).toMatch(/backups\/site\.prod\n[^]*claims password/);
+  expect(out).toMatch(/backups\/site\.prod\n[^]*backup setup/);
   expect(git("status", "--porcelain")).toBe("A  notes\n");
   expect(parse(read(SCHEDULE))).toMatchObject({
     spec: {
@@ -53,7 +53,7 @@ test("a repeated command keeps the password and the address, and adds new namesp
 });
 
 test("the URL goes only to sops, under the name of its stack", async () => {
-  expect((await add(S3)).out).toContain("export BACKUP_PING_URL=");
+  expect((await add(S3)).out).toContain("BACKUP_PING_URL='URL'");
   process.env["BACKUP_PING_URL"] = "https://monitor.example.org/hunter2?a=${b}";
   const { out, failure } = await add();
   expect(failure).toBeUndefined();
@@ -182,7 +182,7 @@ test("it warns of databases, and of a claim that K8up cannot mount", async () =>
       block("logs", { "k8up.io/backup": "yes" }),
   );
   const { out } = await add(S3);
-  expect(out).toMatch(/database in it can be corrupt[^]*backups\.md#databases/);
+  expect(out).toMatch(/database write dumps[^]*backups\.md#databases/);
   expect(out).toMatch(/warning: shop\/disk makes the backups .*\n.*volumeMode: Block/);
   expect(out).toMatch(/warning: shop\/logs gets no backups.\n.*"yes"/);
   expect(out).not.toContain("swap");
@@ -227,7 +227,7 @@ async function expectRefusal(words: string[], says: string): Promise<void> {
 }
 
 test.each([
-  [[], "no backups of claims yet"],
+  [[], "no backups of PVCs yet"],
   [["s3://bucket"], "is not valid"],
   [["s3:https://host/${A}"], "is not valid"],
   [["s3:https://host/"], "has no bucket"],
@@ -245,10 +245,10 @@ test("nothing is written if sops fails", async () => {
   await expectRefusal([S3], "no matching creation rules");
 });
 
-test("a namespace that forbids root is refused, and can be left out", async () => {
+test("a namespace that forbids root is refused by name, and else left out", async () => {
   addApp("vault", { "pod-security.kubernetes.io/enforce": "restricted" });
-  await expectRefusal([S3], "vault forbids pods that run as root");
-  await add(S3, "-n", "shop");
+  await expectRefusal([S3, "-n", "vault"], "vault forbids pods that run as root");
+  expect((await add(S3)).out).toContain("vault is left out");
   expect(coveredNamespaces()).toEqual(["shop"]);
 });
 

@@ -1,12 +1,15 @@
 /** The order of `backup setup` and `backup --all`. The drill runs them with the real steps. */
 import { appendFileSync, writeFileSync } from "node:fs";
+import { asRead, knownRows } from "../../../../../base/reading";
 import { ageKeyOf } from "../../../../../contract/age";
+import { withoutCommandMarks } from "../../../../../contract/commands";
 import { backupCommand } from "../../../../../operations/backups/cluster/backup";
 import { claimsBackupCommand } from "../../../../../operations/backups/claims/command";
 import { claimsCheckCommand } from "../../../../../operations/backups/claims/command";
 import { upCommand } from "../../../../../operations/deploy/up";
 import { describeUnapplied } from "../../../../../operations/setup/backups/setUp";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
+import { findUnfinishedWork } from "../../../../../operations/status/unfinished";
 import { messageWithRemedy } from "../../../../../operations/terminal/errors";
 import { clusterWith } from "../../../clients/apps/objects";
 import { place, run } from "../../../cli/standIns";
@@ -59,6 +62,7 @@ beforeEach(() => {
 
 test.each([
   ["a key that may only read", "exit 10", "echo Fatal: Access Denied >&2; exit 1", "Access Denied"],
+  ["a wrong key", "exit 1", "exit 0", "BACKUP_ACCESS_KEY and BACKUP_SECRET_KEY"],
   ["a wrong address", "echo Fatal: no such host >&2; exit 1", "exit 0", "no such host"],
   ["the backups of another password", "exit 12", "exit 0", "export BACKUP_PASSWORD"],
   ["a repository that does not open again", "exit 10", "exit 0", "created, but cannot be opened"],
@@ -79,11 +83,30 @@ test("after a step that fails, a repeated command goes on without the address", 
   expect(first.out).toMatch(/not set up yet. To continue: .* backup setup$/);
   expect(steps).toEqual([]);
 
+  process.env["PULUMI_CONFIG_PASSPHRASE_FILE"] = "/keys/passphrase";
   const { code, out } = await setUp();
   expect(code).toBe(0);
   expect(steps).toEqual(["up", "cluster", "claims", "check"]);
-  expect(out).toMatch(/needs no change[^]*BACKUP_PING_URL[^]*Keep these[^]*passphrase/);
+  expect(out).toMatch(/needs no change[^]*Push this[^]*in \/keys\/passphrase[^]*BACKUP_PING_URL/);
+  expect(out).toContain(`${S3}site.prod`);
   expect(read("restic-calls")).toBe("version\ncat config --no-lock\ninit\ncat config --no-lock\n");
+});
+
+test("until the backups are deployed, status names only backup setup", async () => {
+  jest.mocked(upCommand).mockResolvedValueOnce(1);
+  await setUp(S3);
+  writeFileSync(place("history"), '[{ "kind": "update", "result": "failed", "startTime": "" }]');
+  const remediesWith = async (check: object | undefined) => {
+    const observed = { vms: asRead([]), apps: { dailyCheck: asRead(check) } };
+    const flags = { directory: place(""), stack: "prod" };
+    const state = { resources: [{ urn: "" }] };
+    const { unfinished } = await findUnfinishedWork({}, flags, state, observed);
+    return unfinished
+      .flatMap(knownRows)
+      .map(({ remedy }) => withoutCommandMarks(remedy).replace(/.*: /, ""));
+  };
+  expect(await remediesWith(undefined)).toEqual(Array(2).fill("pulumi-microvm backup setup"));
+  expect(await remediesWith({ hasStore: true })).toEqual(["pulumi-microvm up"]);
 });
 
 test("nothing is backed up before Flux has applied the backups", async () => {
@@ -171,7 +194,9 @@ test("backup --all saves the claims also if the cluster's backup fails", async (
   expect(out).toContain("kc1 is off");
 });
 
-test("backup alone saves only the cluster", async () => {
-  expect(await run("-s", "prod", "backup")).toMatchObject({ code: 0 });
+test("backup alone saves only the cluster, and says so", async () => {
+  const { code, out } = await run("-s", "prod", "backup");
+  expect(code).toBe(0);
+  expect(out).toMatch(/PVCs was left out.* backup --all$/);
   expect(steps).toEqual(["cluster"]);
 });
