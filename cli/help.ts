@@ -89,9 +89,9 @@ Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
 const DATA_COMMANDS = `
            the cluster            the data of apps
   back up  backup                 pvc backup
-  list     backup list            pvc list CLAIM
+  list     backup list            pvc list PVC
   check    backup check FILE      pvc check
-  restore  backup restore FILE    pvc restore CLAIM
+  restore  backup restore FILE    pvc restore PVC
 
 backup setup sets up both, and backup --all backs up both.
 After the loss of hosts or of the state, recover brings back both.`;

@@ -1,7 +1,7 @@
 /** Names that the backups of claims use in the GitOps tree and in the cluster. */
 import { DOCS } from "./manual";
 
-/** The directory of the tree that `claims add-backups` writes. */
+/** The directory of the tree that `pvc add-backups` writes. */
 export const CLAIM_BACKUPS_DIRECTORY = "claim-backups";
 
 /** The setting with PROJECT.STACK, which is the end of the address of a stack's repository. */
@@ -26,7 +26,7 @@ export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
 export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";
 /**
  * Annotates a claim whose volume was restored or accepted. Its receipts record that. After
- * `claims accept`, the value is its time, and the volume has it too.
+ * `pvc accept`, the value is its time, and the volume has it too.
  */
 export const CLAIM_ACCEPTED = "pulumi-microvm/accepted";
 /** Annotates a restored volume with the number of items that its backup had lost. */

@@ -84,7 +84,7 @@ async function identify(
   const { storePath: path, hash } = isCurrent
     ? stored
     : await prefetchFlake(inspect, url, workTree && mkdtempSync(join(scratch, "cache-")));
-  if (!existsSync(path)) throw new Error("its store is not on this machine");
+  if (!existsSync(path)) throw new Error("its Nix store is not on this machine");
 
   const { dir: directory = "", lastModified, narHash = hash } = found.locked;
   const snapshot = {

@@ -124,10 +124,10 @@ export async function readAppsStatus(
   const [unready, claims, terminatingClaims, backups, unscheduled, dailyCheck, ...terminating] =
     await Promise.all([
       readUnready(),
-      takeReading("the claims", readClaims()),
-      takeReading("the claims", findTerminatingClaims(objects, listPods, now)),
-      takeReading("the backups of claims", observeClaimBackups(objects, now, tryRead)),
-      takeReading("the backups of claims", listUnscheduledClaims(objects)),
+      takeReading("the PVCs", readClaims()),
+      takeReading("the PVCs", findTerminatingClaims(objects, listPods, now)),
+      takeReading("the backups of PVCs", observeClaimBackups(objects, now, tryRead)),
+      takeReading("the backups of PVCs", listUnscheduledClaims(objects)),
       takeReading("the check of the backups", observeDailyCheck(objects)),
       ...lists.map(([kind, path]) =>
         takeReading(`the kind ${kind}`, findTerminatingObjects(objects, kind, path, now)),
@@ -183,7 +183,7 @@ export async function withStrayDirectories(
     const objects = call.pool.cluster().objects(call);
     return { directories: await withLikelyClaims(objects, directories), unread };
   });
-  const search = await takeReading("the claims", found);
+  const search = await takeReading("the PVCs", found);
   if (!search.isRead) return { ...apps, strayDirectories: search };
   const { members } = context.pool.cluster().config;
   const gaps = search.value.unread
@@ -237,7 +237,7 @@ async function openWatchedDisks(context: ReadContext, gaps: UnreadPart[]): Promi
     async findPaths(vm, member, paths) {
       const found = await disks.findPaths(vm, member, paths);
       if (shouldAnswer(context, member) && paths.some((path) => !found.has(path))) {
-        gaps.push(asUnread({ part: `the claims on ${vm}`, reason: describeSilence(vm), vm }));
+        gaps.push(asUnread({ part: `the PVCs on ${vm}`, reason: describeSilence(vm), vm }));
       }
       return found;
     },

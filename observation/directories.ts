@@ -97,8 +97,8 @@ export async function findErasableDirectory(
   const owner = claims.find(({ spec }) => spec.volumeName === name);
   if (owner === undefined) return directory;
   const claim = pvcTitle(owner.metadata);
-  const remedy = `Delete that claim first, or give it its data: ${ownCommand(`reattach ${claim}`)}`;
-  throw new ProviderError("input", `${name} has the data of the claim ${claim}`, remedy);
+  const remedy = `Delete that PVC first, or give it its data: ${ownCommand(`reattach ${claim}`)}`;
+  throw new ProviderError("input", `${name} has the data of the PVC ${claim}`, remedy);
 }
 
 /** Erases the directory as it was listed. Refuses if a volume or a claim has taken it since. */

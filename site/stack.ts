@@ -137,7 +137,9 @@ function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, st
   return copies.flatMap(({ copy }) => {
     const file = copy && others.get(copyStackName(copy));
     if (copy === undefined || file === undefined) return [];
-    const what = `${copyStackName(copy)} cannot be a copy: it has the site ${shownPath(file)}`;
+    const what =
+      `${copyStackName(copy)} cannot be a temporary cluster: ` +
+      `it has the site ${shownPath(file)}`;
     const remedy = "rename the site with copies, or that file if no stack was deployed from it";
     return copyConflict(["copies", "count"], what, remedy);
   });
@@ -155,7 +157,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
     ];
     const models = tryLoadSites(file, stack);
     if (models === undefined) {
-      const what = `${file} has errors, so the copies are not compared with it`;
+      const what = `${file} has errors, so the temporary clusters are not compared with it`;
       return issue(false, what, `run: ${ownProjectCommand(`validate --site ${shellWord(file)}`)}`);
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));

@@ -53,7 +53,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   claims
     .command("list")
     .alias("snapshots")
-    .description("list the backups of a claim")
+    .description("list the backups of a PVC")
     .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
     .option("--json", "print the result as JSON")
     .action(async (name: PvcName, flags: JsonFlag) => {
@@ -62,7 +62,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("restore")
-    .description("give claims new volumes with the data of their backups")
+    .description("give PVCs new volumes with the data of their backups")
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
     .option("--partial", "if the backup is damaged, restore its intact files")
@@ -73,7 +73,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("accept")
-    .description("keep the present data of claims that have backups of another volume")
+    .description("keep the present data of PVCs that have backups of another volume")
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
       const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
@@ -87,8 +87,8 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
   const { terminal, withStack, end } = context;
   parent
     .command("reattach")
-    .description("give a released volume, or a directory on a worker, back to its claim")
-    .argument("<name>", "NAMESPACE/CLAIM, the volume, or a directory pvc-ID", parseNonEmptyText)
+    .description("give a released volume, or a directory on a worker, back to its PVC")
+    .argument("<name>", "NAMESPACE/PVC, the volume, or a directory pvc-ID", parseNonEmptyText)
     .option("--pvc <pvc>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
     .addOption(new Option("--claim <pvc>").argParser(parseClaim).conflicts("pvc").hideHelp())
     .option("-y, --yes", "do not ask before pods restart")

@@ -22,7 +22,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
   program
     .command("purge")
     .description("remove retained or released volumes, or orphans, of this stack for good")
-    .argument("<name>", "VM, VM.VOLUME, a released volume, its claim, or a directory pvc-ID")
+    .argument("<name>", "VM, VM.VOLUME, a released volume, its PVC, or a directory pvc-ID")
     .argument("[more...]", "further names")
     .option("--erase", "erase all data of a VM that has left the site: its volumes and its /etc")
     .option("--host <name>", "the hypervisor, if several have an object of this name")

@@ -40,9 +40,9 @@ export function findMixUp(command: string, words: readonly string[]): CliError |
   const forClaim = FOR_CLAIM.get(command);
   if (forClaim && hasClaimForm && !isEncrypted && !existsSync(operand)) {
     return new CliError(
-      `${command} is for the cluster, but ${operand} is no file, and looks like a claim`,
+      `${command} is for the cluster, but ${operand} is no file, and looks like a PVC`,
       EXIT.usage,
-      `For the data of a claim: ${ownCommand(forClaim(operand))}`,
+      `For the data of a PVC: ${ownCommand(forClaim(operand))}`,
     );
   }
   const forFile = FOR_FILE.get(command);

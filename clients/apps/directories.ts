@@ -126,7 +126,7 @@ export const adviseToSeeFiles = ({ vm, path }: VolumeDirectory): string =>
 /** A complete command for each PVC that may own the directory. */
 export const adviseToReattach = (volume: string, claims: readonly string[]): string[] =>
   claims.map(
-    (claim) => `If they belong to ${claim}: ${ownCommand(`reattach ${volume} --claim ${claim}`)}`,
+    (claim) => `If they belong to ${claim}: ${ownCommand(`reattach ${volume} --pvc ${claim}`)}`,
   );
 
 /** The commands for directories without a volume. Of several, each has a heading. */

@@ -102,7 +102,7 @@ function claimHint(pods: readonly KubeObject[]): string {
   const name = volumes.find((one) => one.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
   return name === undefined
     ? ""
-    : " If its node is down, bring that back. If the volume of its claim " +
+    : " If its node is down, bring that back. If the volume of its PVC " +
         `${name} is lost, see ${DOCS}/gitops.md#a-lost-volume-of-gitea`;
 }
 

@@ -24,7 +24,7 @@ const REFUSALS = [
   [
     "claim",
     /for bound claims|field can not be less than|pvc can be resized/,
-    "Set the previous size, class and access modes of the volume claim again. A claim can only " +
+    "Set the previous size, class and access modes of the PVC again. A PVC can only " +
       "grow, and only if its StorageClass allows that. Deleting it deletes its data.",
   ],
   [

@@ -77,7 +77,7 @@ export interface ClaimBackups {
   causes: Record<string, string>;
   /** The Backups that have not ended for many hours. */
   unfinished: K8upRun[];
-  /** The namespaces whose schedule `claims add-backups` would renew. */
+  /** The namespaces whose schedule `pvc add-backups` would renew. */
   outdated: string[];
   /** By namespace: a schedule that is invalid, or has no run. Absent if there are none. */
   neverRunning?: Record<string, string>;
@@ -104,8 +104,8 @@ export async function observeClaimBackups(
       tryRead("the snapshots of K8up", listK8upSnapshots(objects)),
       tryRead("the backups of K8up", objects.list(`${K8UP_API}/backups`, ONE_PAGE)),
       tryRead("the prunes of K8up", objects.list(`${K8UP_API}/prunes`, ONE_PAGE)),
-      tryRead("the claims", listVolumeClaims(objects)),
-      tryRead("the claims", listPersistentVolumes(objects)),
+      tryRead("the PVCs", listVolumeClaims(objects)),
+      tryRead("the PVCs", listPersistentVolumes(objects)),
     ],
   );
   const schedules = listedSchedules ?? [];

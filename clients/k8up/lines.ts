@@ -8,7 +8,7 @@
  *     new cluster            | Wed  Thu  |         its volume is the PVC's since Tuesday
  *
  * The new cluster has the later line. A backup on Saturday would be the newest, but lack two days,
- * so it is refused. `claims accept` in the old cluster makes its line the later one.
+ * so it is refused. `pvc accept` in the old cluster makes its line the later one.
  *
  * templates/claim-backups/restic-wrapper.sh and backup-verdicts.sh have the same rule.
  */

@@ -74,7 +74,7 @@ export interface BackupSchedule {
   volumeNames: string[];
   /** Undefined if it does not prune. */
   retention: z.infer<typeof retention> | undefined;
-  /** Whether `claims add-backups` has written it, but without the wrapper of restic. */
+  /** Whether `pvc add-backups` has written it, but without the wrapper of restic. */
   isOutdated: boolean;
 }
 

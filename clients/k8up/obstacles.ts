@@ -13,7 +13,7 @@ export function findBackupObstacle(
   volumeMode: string,
   volumesOfSchedule: readonly string[] = [],
 ): string | undefined {
-  if (volumeMode === "Block") return "K8up cannot read a claim with volumeMode: Block.";
+  if (volumeMode === "Block") return "K8up cannot read a PVC with volumeMode: Block.";
   if ([...TAKEN_NAMES, ...volumesOfSchedule].includes(name))
     return "The pod of K8up has another volume of that name.";
   if (/^[^.]{1,63}$/.test(name)) return undefined;

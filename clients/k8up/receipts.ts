@@ -24,7 +24,7 @@ const receipt = z.object({
   volume: z.string().optional(),
   /** When the claim was made. It cannot have had another volume since. */
   since: z.string().optional(),
-  /** When the user had last run `claims accept` for the claim. Older wrappers do not record it. */
+  /** When the user had last run `pvc accept` for the claim. Older wrappers do not record it. */
   chosen: z.string().optional(),
   /** Whether the user had restored, reattached or accepted this volume. */
   accepted: z.stringbool().optional(),

@@ -106,7 +106,7 @@ function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]
         namespace === object.metadata.namespace &&
         name === claim,
     );
-    return latestEvents(own).map((text) => `claim ${claim}: ${text}`);
+    return latestEvents(own).map((text) => `PVC ${claim}: ${text}`);
   });
 }
 
@@ -162,7 +162,7 @@ function wordsOf({ state: now, lastState }: z.infer<typeof container>): string[]
 async function reasonsOfClaim(api: ObjectApi, namespace: string, name: string): Promise<string[]> {
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
   const claim = await api.get(path);
-  const of = `volume claim ${namespace}/${name}`;
+  const of = `PVC ${namespace}/${name}`;
   if (claim === undefined) return [`${of}: it does not exist`];
   const { status, spec } = claimSchema.parse(claim);
   // If a volume is lost or on another node, its pod cannot start.

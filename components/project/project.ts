@@ -71,11 +71,11 @@ export function loadSite(file?: string): SiteModel {
   const model = readSiteInProgram(findSite(file), { refusesExamples: true });
   if (model.copies === undefined || model.copy !== undefined) return model;
   const stack = pulumi.getStack();
-  const what = `only the copies of this site can be deployed, such as ${stack}-1, and not ${stack}`;
+  const what = `this site deploys only temporary clusters, such as ${stack}-1, and not ${stack}`;
   const remedy =
     `run: ${ownProjectCommand(`copy up HOLDER --stack ${stack}`)}. ` +
-    `If ${stack} is a lasting stack, ` +
-    "move copies to a site file with another name and other addresses";
+    `If ${stack} is a permanent stack, ` +
+    "move the key copies to a site file with another name and other addresses";
   throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
 }
 

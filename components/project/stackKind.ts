@@ -19,7 +19,8 @@ export function requireSameStackKind(model: SiteModel, resources: readonly unkno
   const other = hosts.find(({ copyOf }) => copyOf !== model.copy?.of);
   if (other === undefined) return;
   const stack = pulumi.getStack();
-  const kind = (of?: string): string => (of === undefined ? "a lasting stack" : `a copy of ${of}`);
+  const kind = (of?: string): string =>
+    of === undefined ? "a permanent stack" : `a temporary cluster of ${of}`;
   const before = kind(other.copyOf);
   const now = kind(model.copy?.of);
   const what = `${stack} was deployed as ${before}, and cannot become ${now}`;

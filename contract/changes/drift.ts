@@ -58,7 +58,7 @@ export const NON_VM_DRIFT_FACTS = {
     ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },
   },
   NixClosure: {
-    "paths.KEY": { what: "A GC root or its store path is gone.", mended: "restored" },
+    "paths.KEY": { what: "A GC root or its Nix store path is gone.", mended: "restored" },
     ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },
   },
   Hypervisor: {

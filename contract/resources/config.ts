@@ -154,7 +154,7 @@ export const clusterConfigSchema = z
     retainVolumes: z
       .boolean()
       .optional()
-      .describe("Retain the volumes of claims around each change by Helm or Flux. Default: false."),
+      .describe("Retain the volumes of PVCs around each change by Helm or Flux. Default: false."),
   })
   .meta({ id: "Cluster" });
 export type ClusterConfig = z.infer<typeof clusterConfigSchema>;

@@ -44,14 +44,14 @@ export interface InputDescriptions extends Record<string, unknown> {
     networks?: unknown;
     /** true: other stacks may use this host too. Each must set it. Default: false. */
     shared?: unknown;
-    /** The VMs of this site on this host, for the checks and the claim. Default: none. */
+    /** The VMs of this site on this host, for the checks and the tenancy. Default: none. */
     wants?: unknown;
-    /** The cluster of this site, for the claim of a shared host. Default: none. */
+    /** The cluster of this site, for its tenancy on a shared host. Default: none. */
     cluster?: unknown;
-    /** The addresses of its Services, for the claim of a shared host. Default: none. */
+    /** The addresses of its Services, for the tenancy on a shared host. Default: none. */
     serviceAddresses?: unknown;
     /**
-     * The virtual IP of its API, which no Service of another stack may get. The claim has it only
+     * The virtual IP of its API, which no Service of another stack may get. The tenancy has it only
      * with `serviceAddresses`. Default: none.
      */
     virtualIp?: unknown;
@@ -70,13 +70,18 @@ export interface InputDescriptions extends Record<string, unknown> {
     reserveMiB?: unknown;
     /** A destroy erases what the stack has left on the host. Default: that stays. */
     erase?: unknown;
-    /** The stack is a copy of this site, and is always erased. Default: a lasting stack. */
+    /**
+     * The stack is a temporary cluster of this site, and is always erased. Default: a permanent
+     * stack.
+     */
     copyOf?: unknown;
-    /** Holder and expiry of a copy, for messages of other stacks. Default: unchanged. */
+    /**
+     * Holder and expiry of a temporary cluster, for messages of other stacks. Default: unchanged.
+     */
     lease?: unknown;
-    /** With `lease`: SHA-256 of the holder, by which `copy up` recognizes its own copy. */
+    /** With `lease`: SHA-256 of the holder, by which `copy up` recognizes its own stack. */
     leaseHolderSha256?: unknown;
-    /** With `lease`: when any holder may erase the copy, in ISO 8601. Default: never. */
+    /** With `lease`: when any holder may erase the stack, in ISO 8601. Default: never. */
     leaseExpires?: unknown;
     /** The NixOS system that this host must run before the checks apply. */
     system?: unknown;
@@ -271,7 +276,7 @@ export interface InputDescriptions extends Record<string, unknown> {
     /** nixpkgs' closureInfo of the guest's system, with its `registration`. */
     closureInfo?: unknown;
     /**
-     * The guest supports live switches: it mounts the host's store, runs sshd and Nix. Default:
+     * The guest supports live switches: it mounts the host's Nix store, runs sshd and Nix. Default:
      * false.
      */
     liveSwitch?: unknown;
@@ -361,8 +366,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     /** The nameservers in that system, so that a preview can name the pods that use them. */
     nameservers?: unknown;
     /**
-     * Mount point -> its image or shared directory on the host, so that a preview can name the
-     * claims that a change cuts off from their data.
+     * Mount point -> its image or shared directory on the host, so that a preview can name the PVCs
+     * that a change cuts off from their data.
      */
     mounts?: unknown;
     /** The rest of its VM, which this resource changes. Default: MicroVm changes it. */
@@ -524,7 +529,7 @@ export interface InputDescriptions extends Record<string, unknown> {
     /** Values that override `values` until Flux has the release, as JSON. Default: none. */
     overrides?: unknown;
     /**
-     * Another seed makes a StorageClass of Ceph the default. A new claim without a class is then
+     * Another seed makes a StorageClass of Ceph the default. A new PVC without a class is then
      * refused. Default: false.
      */
     defaultIsCeph?: unknown;
@@ -610,7 +615,7 @@ export interface OutputDescriptions extends Record<string, unknown> {
     content?: unknown;
   };
   NixClosure: {
-    /** GC root -> valid store path on the host. */
+    /** GC root -> valid Nix store path on the host. */
     paths?: unknown;
     /** owned, renamed, altered, missing or `owned by URN`; unrecorded until its next change. */
     ownership?: unknown;
@@ -764,9 +769,9 @@ export interface OutputDescriptions extends Record<string, unknown> {
     status?: unknown;
   };
   VolumeRetention: {
-    /** The claims whose volume is not retained yet, as NAMESPACE/NAME. */
+    /** The PVCs whose volume is not retained yet, as NAMESPACE/NAME. */
     uncovered?: unknown;
-    /** The UIDs of the claims that end with their pod. Their volumes are left alone. */
+    /** The UIDs of the PVCs that end with their pod. Their volumes are left alone. */
     ephemeral?: unknown;
   };
   Seed: {

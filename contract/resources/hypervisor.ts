@@ -44,19 +44,19 @@ export const inputs = z.object({
   wants: z
     .array(vmReservationSchema)
     .default([])
-    .describe("The VMs of this site on this host, for the checks and the claim. Default: none."),
+    .describe("The VMs of this site on this host, for the checks and the tenancy. Default: none."),
   cluster: nameField
     .optional()
-    .describe("The cluster of this site, for the claim of a shared host. Default: none."),
+    .describe("The cluster of this site, for its tenancy on a shared host. Default: none."),
   serviceAddresses: z
     .array(z.ipv4())
     .optional()
-    .describe("The addresses of its Services, for the claim of a shared host. Default: none."),
+    .describe("The addresses of its Services, for the tenancy on a shared host. Default: none."),
   virtualIp: z
     .ipv4()
     .optional()
     .describe(
-      "The virtual IP of its API, which no Service of another stack may get. The claim has it " +
+      "The virtual IP of its API, which no Service of another stack may get. The tenancy has it " +
         "only with `serviceAddresses`. Default: none.",
     ),
   renamedVms: z
@@ -91,21 +91,26 @@ export const inputs = z.object({
     .string()
     .min(1)
     .optional()
-    .describe("The stack is a copy of this site, and is always erased. Default: a lasting stack."),
+    .describe(
+      "The stack is a temporary cluster of this site, and is always erased. " +
+        "Default: a permanent stack.",
+    ),
   lease: z
     .string()
     .optional()
-    .describe("Holder and expiry of a copy, for messages of other stacks. Default: unchanged."),
+    .describe(
+      "Holder and expiry of a temporary cluster, for messages of other stacks. Default: unchanged.",
+    ),
   leaseHolderSha256: z
     .string()
     .regex(/^[0-9a-f]{64}$/, "is not a SHA-256 hash")
     .optional()
-    .describe("With `lease`: SHA-256 of the holder, by which `copy up` recognizes its own copy."),
+    .describe("With `lease`: SHA-256 of the holder, by which `copy up` recognizes its own stack."),
   leaseExpires: z
     .string()
     .regex(/^[\dTZ:.+-]*$/, "is not a time")
     .optional()
-    .describe("With `lease`: when any holder may erase the copy, in ISO 8601. Default: never."),
+    .describe("With `lease`: when any holder may erase the stack, in ISO 8601. Default: never."),
   system: storePathField
     .optional()
     .describe("The NixOS system that this host must run before the checks apply."),

@@ -34,7 +34,7 @@ export const inputs = z.object({
     .optional()
     .describe(
       "Mount point -> its image or shared directory on the host, so that a preview can name the " +
-        "claims that a change cuts off from their data.",
+        "PVCs that a change cuts off from their data.",
     ),
   vm: memberVmSchema
     .optional()

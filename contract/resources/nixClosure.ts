@@ -28,7 +28,7 @@ export const inputs = z.object({
 export type Inputs = z.infer<typeof inputs>;
 
 export const outputs = z.object({
-  paths: z.record(z.string(), z.string()).describe("GC root -> valid store path on the host."),
+  paths: z.record(z.string(), z.string()).describe("GC root -> valid Nix store path on the host."),
   ownership: z
     .string()
     .default(UNRECORDED_OWNER)
@@ -40,7 +40,7 @@ export type State = z.infer<typeof outputs>;
 
 export const declaration = {
   type: "NixClosure",
-  description: "Store paths on a host with all their dependencies, kept by GC roots.",
+  description: "Nix store paths on a host with all their dependencies, kept by GC roots.",
   inputs,
   outputs,
 } as const;

@@ -116,7 +116,7 @@ export const inputs = z.object({
     .boolean()
     .optional()
     .describe(
-      "Another seed makes a StorageClass of Ceph the default. A new claim without a class is " +
+      "Another seed makes a StorageClass of Ceph the default. A new PVC without a class is " +
         "then refused. Default: false.",
     ),
   withoutHooks: z

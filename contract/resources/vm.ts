@@ -105,7 +105,9 @@ export const vmInputsSchema = z.object({
   liveSwitch: z
     .boolean()
     .default(false)
-    .describe("The guest supports live switches: it mounts the host's store, runs sshd and Nix."),
+    .describe(
+      "The guest supports live switches: it mounts the host's Nix store, runs sshd and Nix.",
+    ),
   switchTimeoutSeconds: z
     .int()
     .min(1)

@@ -11,18 +11,18 @@ export type Inputs = z.infer<typeof inputs>;
 export const outputs = z.object({
   uncovered: z
     .array(z.string())
-    .describe("The claims whose volume is not retained yet, as NAMESPACE/NAME."),
+    .describe("The PVCs whose volume is not retained yet, as NAMESPACE/NAME."),
   ephemeral: z
     .array(z.string())
-    .describe("The UIDs of the claims that end with their pod. Their volumes are left alone."),
+    .describe("The UIDs of the PVCs that end with their pod. Their volumes are left alone."),
 });
 export type State = z.infer<typeof outputs>;
 
 export const declaration = {
   type: "VolumeRetention",
   description:
-    "The PersistentVolume of each claim has the reclaim policy Retain, so that its data stays " +
-    "if the claim is deleted. Removing the resource changes no volume.",
+    "The PersistentVolume of each PVC has the reclaim policy Retain, so that its data stays " +
+    "if the PVC is deleted. Removing the resource changes no volume.",
   inputs,
   outputs,
 } as const;

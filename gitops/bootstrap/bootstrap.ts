@@ -240,7 +240,9 @@ function objectFaults(
   if (!isSame(object, kubeKey(SETTINGS_MAP))) return [];
   const ofStack = gitOps.settings[BACKUP_PATH_SETTING];
   if (ofStack !== undefined && gitOps.site?.copies !== undefined) {
-    const what = `up cannot set ${BACKUP_PATH_SETTING}, so a copy's holders would share backups`;
+    const what =
+      `up cannot set ${BACKUP_PATH_SETTING}, so the holders of a temporary cluster ` +
+      `would share backups`;
     const remedy =
       "move its data to gitops.settings, and remove it from the bootstrap and the tree";
     return [{ object, path: [], what, remedy }];

@@ -140,7 +140,8 @@ function unfilledPools({ objects }: FluxTree): TreeFault[] {
   if (settings === undefined || isFluxApplied(settings)) return [];
   const what = "without gitops.flux, up does not write cluster-settings, so the pool stays empty";
   const remedy =
-    "write blocks: [{ start: FIRST, stop: LAST }] with the range (with copies, as variables of " +
+    "write blocks: [{ start: FIRST, stop: LAST }] with the range (for temporary clusters, " +
+    "as variables of " +
     "cluster.loadBalancer.addresses), and push. Add SERVICE_TYPE=LoadBalancer and the fixed " +
     "addresses to your own cluster-settings";
   return objects

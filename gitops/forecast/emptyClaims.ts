@@ -75,7 +75,7 @@ function warningText({ ref }: ChangeCandidate, claim: Ref, volumes: readonly str
   const isOnly = volumes.length === 1;
   const name = isOnly ? `${claim.namespace}/${claim.name}` : "VOLUME";
   return (
-    `${objectLabel(claim)} ${starts} empty. The data of an earlier claim of this name is in the ` +
+    `${objectLabel(claim)} ${starts} empty. The data of an earlier PVC of this name is in the ` +
     `released ${isOnly ? "volume" : "volumes"} ${list(volumes)}\n` +
     `  To use it, first run: ${reattachAdvice(name)}`
   );

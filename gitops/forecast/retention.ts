@@ -86,7 +86,7 @@ function deletedStorageOf({ losses }: FluxDraft, volume: JsonMap): Ref | undefin
 /** How to keep the data of claims that would be lost. Undefined if nothing would keep any. */
 export function adviceOf(losses: readonly JudgedLoss[], delivery: GitDelivery): string | undefined {
   if (!losses.some(({ data }) => data === "avoidable")) return undefined;
-  const start = "To keep the volumes of deleted claims,";
+  const start = "To keep the volumes of deleted PVCs,";
   if (delivery.retainsVolumes === true) {
     return `${start} run up before the merge, so that cluster.retainVolumes covers them`;
   }

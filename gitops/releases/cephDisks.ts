@@ -62,7 +62,7 @@ export function cephDiskFaults(values: JsonMap, disks: Disks): ValueFault[] {
     }
     return devices.flatMap((device): ValueFault[] => {
       const fault = faultOf(name, own.fsTypes, device.name);
-      const unquoted = "this is not the lasting name of a raw volume of the VM";
+      const unquoted = "this is not the stable name of a raw volume of the VM";
       return fault === undefined ? [] : [{ path: device.path, unquoted, ...fault }];
     });
   });

@@ -42,7 +42,10 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
   const { model } = readWholeSite(terminal, site, { isStrict: true });
   const { count, lifetimeSeconds } =
     model.copies ??
-    failUsage(`${shownPath(site.file)} has no copies`, "Add `copies`, or pass another --stack.");
+    failUsage(
+      `${shownPath(site.file)} defines no temporary clusters`,
+      "Add `copies`, or pass another --stack.",
+    );
   const checkout = (model.gitOps?.repository && model.gitOps.tree?.directory) ?? directory;
   const commit = await gitHeadCommit(checkout);
 
@@ -87,7 +90,7 @@ export async function copyDownCommand(terminal: Terminal, holder: string, flags:
       return own === undefined ? [] : [own.stack];
     }),
   );
-  if (removed.length === 0) terminal.note(`${printableShellWord(holder)} has no copy`);
+  if (removed.length === 0) terminal.note(`${printableShellWord(holder)} has no temporary cluster`);
   if (flags.json) terminal.print(json({ removed }));
   return EXIT.done;
 }
@@ -103,7 +106,8 @@ export async function copySweepCommand(terminal: Terminal, flags: CopyFlags): Pr
     for (const one of skipped) terminal.note(describeCopyHolder(one));
     return { ...swept, skipped: skipped.map(({ stack }) => stack) };
   });
-  if (result.removed.length + result.failed.length === 0) terminal.note("No copy has expired.");
+  if (result.removed.length + result.failed.length === 0)
+    terminal.note("No temporary cluster has expired.");
   if (flags.json) terminal.print(json(result));
   return result.failed.length === 0 ? EXIT.done : EXIT.failed;
 }
@@ -119,7 +123,8 @@ export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Pro
     one.state,
   ]);
   const head = ["STACK", "HOLDER", "EXPIRES", "STATE"];
-  const text = formatTable(head, rows, terminal.screen?.columns) || "No copy is taken.";
+  const text =
+    formatTable(head, rows, terminal.screen?.columns) || "No temporary cluster is in use.";
   terminal.print(flags.json ? json(all) : text);
   return EXIT.done;
 }
@@ -130,7 +135,7 @@ export function selectHeldCopy(flags: StackFlags, holder: string): Promise<Stack
     const { own } = await copiesOf({ leases }, holder);
     if (own === undefined) {
       const remedy = `To see the holders, run: ${ownCommand("copy list")}`;
-      failUsage(`${printableShellWord(holder)} has no copy`, remedy);
+      failUsage(`${printableShellWord(holder)} has no temporary cluster`, remedy);
     }
     return resolveStack({ ...flags, stack: leases.backend.qualified(own.stack) });
   });
@@ -203,7 +208,7 @@ function withLeases<T>(flags: StackFlags, work: (leases: CopyLeases) => Promise<
     const backend = await CopyStackBackend.open(flags, scratch);
     const copy = unlessThrown(() => findStackSiteFile(flags.directory, backend.base))?.copy;
     if (copy !== undefined)
-      failUsage(`${backend.base} is a copy itself`, `Pass --stack ${copy.of}.`);
+      failUsage(`${backend.base} is a temporary cluster itself`, `Pass --stack ${copy.of}.`);
     return work(new CopyLeases(backend));
   });
 }

@@ -169,9 +169,10 @@ export class CopyLeases {
   /** The error that stops a removal because a host's objects may be those of a lasting stack. */
   notACopy(stack: string, host: string): CliError {
     return new CliError(
-      `${host} has objects of ${stack} that were not created as a copy; nothing was changed`,
+      `${host} has objects of ${stack} that were not created as a temporary cluster; ` +
+        `nothing was changed`,
       EXIT.failed,
-      `To keep it as a lasting stack, run: ${pulumiCommand("stack tag rm", TAG, stack)}`,
+      `To keep it as a permanent stack, run: ${pulumiCommand("stack tag rm", TAG, stack)}`,
     );
   }
 

@@ -71,7 +71,7 @@ export async function leaseFreeCopy(
   if (stillUsed.length < used.length) return leaseFreeCopy(run, count, stillUsed, lease);
   for (const one of all) obstacles.set(one.stack, describeCopyHolder(one));
   throw new CliError(
-    [`no copy of ${leases.backend.base} is free`, ...obstacles.values()].join("\n  "),
+    [`no temporary cluster of ${leases.backend.base} is free`, ...obstacles.values()].join("\n  "),
     EXIT.failed,
     `Wait, raise copies.count, or run: ${leases.command("down", "HOLDER")}`,
   );
@@ -92,7 +92,7 @@ async function take(run: CopyRun, copy: Held): Promise<string | undefined> {
     leftovers.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (leftovers.length === 0) return undefined;
-  run.terminal.note(`${stack}: erasing what an earlier copy has left on the hosts`);
+  run.terminal.note(`${stack}: erasing what an earlier temporary cluster has left on the hosts`);
   await withCopyHosts(run, stack, (hosts, name) => hosts.removeCopy(name));
   await run.leases.write(copy);
   return undefined;
@@ -108,7 +108,7 @@ export function whyLeftoversMustStay(
   { stack, lease: { holder } }: Held,
 ): string | undefined {
   const { host, isCopy, paths, lease } = leftovers;
-  if (!isCopy) return `${host} has objects of a lasting stack of this name: ${paths.join(", ")}`;
+  if (!isCopy) return `${host} has objects of a permanent stack of this name: ${paths.join(", ")}`;
   const fields = leftovers.holderSha256 === undefined ? parseOldLease(lease) : leftovers;
   const end = Date.parse(fields.expires ?? "");
   if (Number.isNaN(end)) {

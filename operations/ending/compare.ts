@@ -99,7 +99,7 @@ export function compareClaims(
       `Its volume ${volume.name} ${isKept ? "still exists" : "is deleted"}.`;
     const remedy = isKept
       ? `To give it back: ${ownCommand(`reattach ${volume.name}`)}`
-      : `If it has a backup: ${ownCommand(`claims restore ${claim}`)}`;
+      : `If it has a backup: ${ownCommand(`pvc restore ${claim}`)}`;
     return asFault("data", `data of ${claim}`, what, remedy);
   });
 }

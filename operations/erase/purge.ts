@@ -163,7 +163,7 @@ export async function purgeReleasedVolume(
   );
   if (volume === undefined) return false;
   const { name: own, claim, size, since } = toReleasedVolume(volume);
-  terminal.note(`volume ${own}: ${size} of the former claim ${claim}, released ${since}`);
+  terminal.note(`volume ${own}: ${size} of the former PVC ${claim}, released ${since}`);
   const { stack } = parseUrn(context.urn);
   await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
   await terminal.during(`erasing ${own}`, () =>
@@ -212,7 +212,7 @@ export async function purgeSiteCopy(
   await confirm(terminal, copy, flags.confirm, stackHosts.signal);
   const hosts = found.map(({ host }) => host);
   await terminal.during(`removing ${stack.stack}`, () => stackHosts.removeListedCopy(stack, found));
-  terminal.print(`${hosts.join(", ")}: the copy ${stack.stack} was erased`);
+  terminal.print(`${hosts.join(", ")}: the temporary cluster ${stack.stack} was erased`);
   return true;
 }
 

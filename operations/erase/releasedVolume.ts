@@ -54,19 +54,19 @@ function inUse(volume: PersistentVolume): ProviderError {
     const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{"uid":"none"}}}';
     return new ProviderError(
       "input",
-      `the volume ${name} is reserved for the claim ${pvcTitle(claimRef)}`,
+      `the volume ${name} is reserved for the PVC ${pvcTitle(claimRef)}`,
       `To release it, run: kubectl patch pv ${name} -p '${patch}'`,
     );
   }
   if (claimRef.name === "") {
     const remedy = `${ownCommand("status")} lists the released volumes.`;
-    return new ProviderError("input", `the volume ${name} has no former claim`, remedy);
+    return new ProviderError("input", `the volume ${name} has no former PVC`, remedy);
   }
-  const what = `the volume ${name} is bound to the claim ${pvcTitle(claimRef)}`;
+  const what = `the volume ${name} is bound to the PVC ${pvcTitle(claimRef)}`;
   return new ProviderError(
     "input",
     what,
-    `It may be the only copy of that claim's data, so it stays. ${ownCommand("status")} lists ` +
+    `It may be the only copy of that PVC's data, so it stays. ${ownCommand("status")} lists ` +
       "the released volumes.",
   );
 }
@@ -85,7 +85,7 @@ function refuseWithoutProvisioner({ metadata }: PersistentVolume): void {
 async function refuseStranded(objects: ObjectApi, volume: PersistentVolume): Promise<void> {
   if (volume.spec.csi !== undefined) return;
   const remedy =
-    "Its data stays on that disk, which may also have the data of bound claims. To remove the " +
+    "Its data stays on that disk, which may also have the data of bound PVCs. To remove the " +
     `volume from the list, run: kubectl delete pv ${volume.metadata.name}`;
   await refuseVolumeWithoutNode(objects, volume, remedy);
 }

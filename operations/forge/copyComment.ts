@@ -42,10 +42,12 @@ export async function copyCommentCommand(
   const body = [
     // It has no signature, because no command acts on it.
     formatCommentMarker({ kind: "copy", stack, commit, hash: "", entries: {} }, undefined),
-    `### Tests in a copy of ${code(stack)}: ${resultOf(test)}\n`,
+    `### Tests in a temporary cluster of ${code(stack)}: ${resultOf(test)}\n`,
     `- Create the cluster: ${resultOf(up)}`,
     `- Remove the cluster: ${resultOf(down)}\n`,
-    ...(down === "success" ? [] : [`The copy may still be on the hosts. Check with ${list}.\n`]),
+    ...(down === "success"
+      ? []
+      : [`The temporary cluster may still be on the hosts. Check with ${list}.\n`]),
     `Commit ${code(commit.slice(0, 12))}${jobUrl === "" ? "" : `, ${markdownLink("job", jobUrl)}`}`,
   ].join("\n");
   const forge = openForge(process.env, flags.account, terminal);

@@ -66,7 +66,8 @@ function runningWorkers(terminal: Terminal, pool: HostPool, stack: string) {
   if (running.length === 0 || cluster?.running === false) {
     failUsage(
       `the stack ${stack} has no running worker`,
-      `For a copy, pass --holder. Otherwise, give the site one, and run: ${ownCommand("up")}`,
+      `For a temporary cluster, pass --holder. ` +
+        `Otherwise, give the site one, and run: ${ownCommand("up")}`,
     );
   }
   for (const [name, { host }] of workers.filter((one) => !running.includes(one))) {

@@ -318,13 +318,13 @@ export class CopyStackBackend {
     const text =
       tryReadFile(this.settings) ??
       failUsage(
-        `${shown} does not exist, and copies and locks get their configuration from it`,
+        `${shown} does not exist, and temporary clusters and locks get their configuration from it`,
         `Commit it. If the site is new, run: ${pulumiProjectCommand(`stack init ${this.base}`)}`,
       );
     const provider =
       encryption.safeParse(parse(text)).data ??
       failUsage(
-        `${shown} has no key for secrets that copies and locks can share`,
+        `${shown} has no key for secrets that temporary clusters and locks can share`,
         `Run: ${pulumiCommand("stack change-secrets-provider", "passphrase", this.base)}`,
       );
     const file = join(this.scratch.directory, `Pulumi.${stack}.yaml`);

@@ -220,6 +220,7 @@ export function deletionOutcome(step: EngineStep): Fate {
 
 const FLUX_STAYS = "Flux is not uninstalled, and still applies its source";
 
+/** The plan hash covers these texts, so another wording would void the reviewed plans. */
 const FATES: Partial<Record<ResourceType, string>> = {
   MicroVm: "the VM is stopped and removed",
   NixosSystem: "the host keeps its system",

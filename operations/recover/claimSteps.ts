@@ -62,7 +62,7 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingDa
     return { claims: [...open], findings };
   }
   for (const error of failures) terminal.note(`error: ${errorText(error)}`);
-  const what = `the cluster runs, but ${plural(failures.length, "claim")} did not get the data`;
+  const what = `the cluster runs, but ${plural(failures.length, "PVC")} did not get the data`;
   throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
 }
 
@@ -71,7 +71,7 @@ function refuseDamagedBackup(name: PvcName, { lost, cause }: RestoreLosses): nev
   throw new ProviderError(
     "data-loss",
     `the backup of ${pvcTitle(name)} has lost ${plural(lost, "path")}: ${cause}`,
-    `To list them, and restore the rest: ${ownCommand(`claims restore ${pvcTitle(name)}`)}`,
+    `To list them, and restore the rest: ${ownCommand(`pvc restore ${pvcTitle(name)}`)}`,
   );
 }
 

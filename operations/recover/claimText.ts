@@ -128,7 +128,7 @@ export function describeUnknownClaims(
 /** One line for the backups that the PVC does not get. */
 function offerBackups({ claim, action, other }: PlannedClaim): string[] {
   if (action === "deleted") {
-    return [`${claim}, if an app still has it: ${ownCommand(`claims restore ${claim}`)}`];
+    return [`${claim}, if an app still has it: ${ownCommand(`pvc restore ${claim}`)}`];
   }
   const newest = other.snapshots
     .map(({ time }) => time)
@@ -136,7 +136,7 @@ function offerBackups({ claim, action, other }: PlannedClaim): string[] {
   if (newest === undefined) return [];
   const which = action === "undecided" ? "backups" : "other backups";
   const backups = `${which} up to ${formatSnapshotTime(newest)}`;
-  return [`${claim} has ${backups}: ${ownCommand(`claims list ${claim}`)}`];
+  return [`${claim} has ${backups}: ${ownCommand(`pvc list ${claim}`)}`];
 }
 
 /** One line for each volume or directory that the PVC does not get, except the `listed` ones. */
@@ -145,7 +145,7 @@ const offerVolumes = ({ claim, other }: PlannedClaim, listed: readonly string[])
     .filter(({ volume }) => !listed.includes(volume))
     .map(({ volume, vm, isOwn }) => {
       const what = isOwn ? "has another volume" : "may have a directory";
-      return `${claim} ${what} on ${vm}: ${ownCommand(`reattach ${volume} --claim ${claim}`)}`;
+      return `${claim} ${what} on ${vm}: ${ownCommand(`reattach ${volume} --pvc ${claim}`)}`;
     });
 
 /** Names the data that the PVC does not get, each with its command. */
@@ -192,7 +192,7 @@ export function describeUnusedData(claims: readonly PlannedClaim[], facts: Claim
     lines.push(`The disks of ${list(facts.unreadVms)} were not read, and may have further data.`);
   }
   if (facts.cluster.state === "not read") {
-    lines.push("Only the running cluster can tell whether further claims are lost.");
+    lines.push("Only the running cluster can tell whether further PVCs are lost.");
   }
   return lines;
 }

@@ -41,7 +41,10 @@ export function recoverCommand(
   return withStackForRecovery(flags, async (keepStack) => {
     const model = await loadSiteModel(terminal, flags);
     if (model.copies !== undefined) {
-      failUsage("a copy is not recovered, but made anew", `See: ${ownCommand("copy --help")}`);
+      failUsage(
+        "a temporary cluster cannot be recovered; make a new one",
+        `See: ${ownCommand("copy --help")}`,
+      );
     }
     return runInterruptibly(async (signal) => {
       const site = await openSiteAccess({ terminal, flags, model, signal });
@@ -73,7 +76,7 @@ async function recover(
     });
   if (plan === undefined) {
     terminal.print(
-      `No host, quorum or claim of ${name} is known to be lost, so nothing was changed.\n` +
+      `No host, quorum or PVC of ${name} is known to be lost, so nothing was changed.\n` +
         `To start or repair its VMs: ${ownCommand("up")}`,
     );
     return EXIT.done;

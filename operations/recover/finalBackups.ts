@@ -48,10 +48,10 @@ export async function makeFinalBackups(
   await withClaimWork(context, async (work) => {
     for (const schedule of await listBackupSchedules(work.objects)) {
       const { namespace } = schedule;
-      const words = `claims backup ${namespace}`;
+      const words = `pvc backup ${namespace}`;
       if (waiting.some((claim) => claim.startsWith(`${namespace}/`))) {
         const later = `When they have their data: ${ownCommand(words)}`;
-        const what = `The claims of ${namespace} have no new backup.`;
+        const what = `The PVCs of ${namespace} have no new backup.`;
         missing.push(asFault("backup", `backup of ${namespace}`, what, later));
       } else {
         await attempt(namespace, words, () => backUpClaimsAndReport(terminal, work, schedule));

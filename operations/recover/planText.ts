@@ -17,7 +17,7 @@ const NEW_CLUSTER_COSTS =
 const describeForgottenHost = (host: string): string[] => [
   `${host} counts as lost, because the site has forget: true. Its disks were not read.`,
   "Switch it off. If it still runs, its old VMs take writes that the recovered site lacks,",
-  "use the addresses of the new ones, and add their backups to the same store.",
+  "use the addresses of the new ones, and add their backups to the same bucket.",
 ];
 
 export function formatRecoveryPlan(plan: RecoveryPlan): string {

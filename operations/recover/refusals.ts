@@ -77,7 +77,7 @@ export function refuseUnreadWorkers(
   if (worker === undefined || !isNeeded) return;
   const { name, host } = worker;
   throw new CliError(
-    `${name} may have the data of claims, but its disk cannot be read; nothing was changed`,
+    `${name} may have the data of PVCs, but its disk cannot be read; nothing was changed`,
     EXIT.failed,
     "Start it, and repeat the command: " +
       ownCommand(`ssh ${host} systemctl start microvm@${name}.service`),

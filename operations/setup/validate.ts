@@ -88,7 +88,7 @@ async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<Exit
     );
   }
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
-  const each = models.length > 1 ? ` in each of ${models.length} copies` : "";
+  const each = models.length > 1 ? ` in each of ${models.length} temporary clusters` : "";
   terminal.print(`${found.file}: ${counts}${each}: no errors`);
   if (!flake) return EXIT.done;
   try {

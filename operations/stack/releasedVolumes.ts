@@ -112,7 +112,7 @@ export function requireOnePv(volumes: readonly PersistentVolume[], name: string)
     .map((one) => `${one.name} (${one.size}, made ${one.created})`);
   throw new ProviderError(
     "input",
-    `several volumes had the claim ${name}: ${all.join(", ")}`,
+    `several volumes had the PVC ${name}: ${all.join(", ")}`,
     "Repeat the command with the name of one volume.",
   );
 }

@@ -207,7 +207,7 @@ export class StackObserver {
   /** The context for requests, unless the members already show that the API does not answer. */
   private findApi({ hosts, resources }: StackObservations): Reading<Context> | undefined {
     const skip = (reason: string): UnreadPart =>
-      asUnread({ part: "the apps and their claims", reason, skipped: "no API" });
+      asUnread({ part: "the apps and their PVCs", reason, skipped: "no API" });
     const ready = answeringMember(resources);
     if (ready !== undefined && !isApiStopped(this)) return asRead(this.context(ready.resource.urn));
     if (resources.some(({ resource }) => isResource(resource, "K0sCluster"))) {

@@ -23,9 +23,9 @@ import { roundedAge } from "./volumesText";
 
 const MAX_NAMES = 12;
 
-export const CLAIM_COLUMNS = ["CLAIM", "SIZE", "DATA", "SECOND HOST"];
+export const CLAIM_COLUMNS = ["PVC", "SIZE", "DATA", "SECOND HOST"];
 
-const COPY = { yes: "has a copy", no: "no copy", degraded: "degraded", unknown: "unknown" };
+const COPY = { yes: "has a replica", no: "no replica", degraded: "degraded", unknown: "unknown" };
 
 export function claimTableRow({ claim, size, storage, place, ...data }: ClaimStatus): string[] {
   const places = {
@@ -48,7 +48,7 @@ export function describeLostClaims(all: readonly ClaimStatus[]): string {
   const hosts = [...new Set(claims.flatMap(({ lostWith }) => lostWith))].sort();
   const lines = hosts.map((host) => {
     const lost = claims.filter(({ lostWith }) => lostWith.includes(host));
-    return `${host} has the only copy of ${plural(lost.length, "claim")}: ${namesOf(lost)}`;
+    return `${host} has the only copy of ${plural(lost.length, "PVC")}: ${namesOf(lost)}`;
   });
   return lines.join("\n");
 }
@@ -98,7 +98,7 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
     // With the daily check, the claims are a finding.
     if (hasDailyCheck(apps)) return [];
     return [
-      "No backup of these claims is known. A backup of the cluster lacks their data.",
+      "No backup of these PVCs is known. A backup of the cluster lacks their data.",
       `To add backups: ${CLAIM_BACKUPS_PAGE}`,
     ];
   }
@@ -106,7 +106,7 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
   const lines: string[] = [];
   if (backups.outdated.length > 0) {
     lines.push(
-      "These backups do not notice unreadable files, and a deleted claim can stop them.",
+      "These backups do not notice unreadable files, and a deleted PVC can stop them.",
       "To renew their schedule, run:",
       `  ${addBackups(backups.outdated)}`,
     );
@@ -123,7 +123,7 @@ export function adviseOnMissingBackups(apps: AppsStatus): string[] {
     lines.push(
       `This cluster knows of no backup of ${namesOf(fresh)} yet.`,
       ...(knownRows(apps.strayDirectories).length > 0
-        ? ["If a claim is empty, its data may be in a directory below. Bring that back first."]
+        ? ["If a PVC is empty, its data may be in a directory below. Bring that back first."]
         : adviseRestoreFirst(fresh)),
       "Otherwise, to make one now:",
       `  ${claimsSubcommand("backup", listNamespaces(fresh))}`,

@@ -100,7 +100,7 @@ function claimSection(apps: AppsStatus, titled: Titled, advises: boolean, now: n
     const age = backupAgeCell(knownValue(apps.backups)?.claims[one.claim], now);
     return [...claimTableRow(one), age === "none" && mayHaveUnseenBackups(apps) ? "unknown" : age];
   });
-  const table = titled("Claims", [...CLAIM_COLUMNS, "BACKUP"], rows);
+  const table = titled("PVCs", [...CLAIM_COLUMNS, "BACKUP"], rows);
   return advises ? [table, ...adviseOnMissingBackups(apps)].join("\n") : table;
 }
 
@@ -113,7 +113,7 @@ function volumeSections(
 ): string[] {
   const usable = volumes.released.filter(({ name }) => !lost.includes(name));
   const rows = usable.map((one) => releasedVolumeRow(one, now));
-  const table = titled("Volumes of deleted claims", RELEASED_PV_COLUMNS, rows);
+  const table = titled("Volumes of deleted PVCs", RELEASED_PV_COLUMNS, rows);
   if (!advises) return [table];
   return [
     table,

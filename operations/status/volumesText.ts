@@ -6,7 +6,7 @@ import type { ReleasedVolume, RetentionStatus } from "../stack/releasedVolumes";
 
 const MAX_NAMES = 20;
 
-export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER CLAIM", "SIZE", "AGE", "SINCE", ""];
+export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER PVC", "SIZE", "AGE", "SINCE", ""];
 
 export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): string[] {
   const { name, claim, size, created, since } = volume;
@@ -15,7 +15,7 @@ export function releasedVolumeRow(volume: ReleasedVolume, now = Date.now()): str
 }
 
 function noteOf({ state, replacedBy }: ReleasedVolume): string {
-  if (state === "reserved") return "reserved for the next claim of this name";
+  if (state === "reserved") return "reserved for the next PVC of this name";
   if (state === "erasing") return "waits for its provisioner to erase it";
   return replacedBy === undefined ? "" : `replaced by ${replacedBy}`;
 }
@@ -29,18 +29,18 @@ export function roundedAge(time: string, now: number): [count: number, unit: str
 }
 
 export const unretainedText = (claims: readonly string[]): string =>
-  `Claims whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
+  `PVCs whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
 export function pvRetentionText({ released, uncovered, unbound }: RetentionStatus): string {
   const lines: string[] = [];
   if (released.length > 0) {
-    lines.push(`Give one back to its claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`);
+    lines.push(`Give one back to its PVC: ${ownCommand("reattach NAMESPACE/PVC")}`);
     lines.push(`Erase one for good: ${ownCommand("purge VOLUME")}`);
   }
   if (uncovered.length > 0) lines.push(unretainedText(uncovered));
   if (unbound.length > 0) {
-    lines.push(`Claims without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
+    lines.push(`PVCs without a volume to retain yet: ${shortList(MAX_NAMES, unbound)}`);
   }
   return lines.join("\n");
 }

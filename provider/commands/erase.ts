@@ -77,7 +77,8 @@ export async function findStackData(
   } else if (recorded.outputs.machineId !== machineId || !hasTenancy(context, facts)) {
     throw new ProviderError(
       "foreign",
-      `${host}: its machine-id or its claim has changed since the last up; nothing was changed`,
+      `${host}: its machine-id or the stack's tenancy has changed since the last up; ` +
+        `nothing was changed`,
       "Run up first, or destroy without --erase.",
     );
   }

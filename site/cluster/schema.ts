@@ -166,7 +166,7 @@ export const BACKUP = {
   schedule: enumKey(
     BACKUP_SCHEDULES,
     "How often a controller makes a scheduled backup. Default: none. After backup setup or " +
-      "claims add-backups, none means daily.",
+      "pvc add-backups, none means daily.",
   ),
 };
 

@@ -46,7 +46,7 @@ function modelsUpTo(
     const draft = resolveSiteDraft(siteFileForCopy(site, number), paths, copy);
     const issues = checkSiteRules(draft).map((one) => ({
       ...one,
-      what: `in copy ${number}, ${one.what}`,
+      what: `in temporary cluster ${number}, ${one.what}`,
     }));
     if (issues.length > 0) return { issues };
     models.push(applyCopyNames(copy, draftToModel(draft)));

@@ -84,7 +84,7 @@ export function findCopyConflict(copies: readonly SiteModel[], others: readonly 
   const taken = new Set(uses.map(idOf));
   for (const model of copies) {
     const use = usesOf(model).find((one) => taken.has(idOf(one)));
-    if (use !== undefined) return `copy ${model.copy?.number ?? 1} gets ${use.what}`;
+    if (use !== undefined) return `temporary cluster ${model.copy?.number ?? 1} gets ${use.what}`;
   }
   return undefined;
 }

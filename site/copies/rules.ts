@@ -45,19 +45,23 @@ export function checkCopyRules(site: SiteDraft): Issue[] {
       ...origin.networks.map(({ forward }) => forward).filter(({ value }) => value?.length !== 0),
       cluster?.virtualRouterId,
     ]),
-    ...refuse("a copy takes nothing over", [
+    ...refuse("a temporary cluster takes nothing over", [
       ...vms.flatMap((vm) => [vm.import, vm.movedFrom]),
       ...[...vms, ...hypervisors].map(({ renamedFrom }) => renamedFrom),
       cluster?.caFingerprint,
     ]),
-    ...refuse("a copy is erased when it ends", [
+    ...refuse("a temporary cluster is erased when it ends", [
       ...[...vms, ...volumes].map(({ protect }) => protect),
       onDestroy.value === "keep" ? onDestroy : undefined,
     ]),
     ...vms
       .flatMap(({ shares }) => shares.filter(({ readOnly }) => readOnly.value === false))
       .map(({ origin: { path } }) =>
-        copyConflict(path, "all copies would write to it", "set readOnly: true, or use a volume"),
+        copyConflict(
+          path,
+          "all temporary clusters would write to it",
+          "set readOnly: true, or use a volume",
+        ),
       ),
     ...hypervisors.flatMap(checkHost),
     ...checkSettings(site),
@@ -68,10 +72,12 @@ function checkHost({ shared, system, origin }: SiteDraft["hypervisors"][number])
   const issues: Issue[] = [];
   if (shared.value === false) {
     const remedy = "set shared: true, here and in each other site with this host";
-    issues.push(copyConflict(shared.path, "each copy is a further stack on this host", remedy));
+    issues.push(
+      copyConflict(shared.path, "each temporary cluster is a further stack on this host", remedy),
+    );
   }
   if (system !== undefined) {
-    const what = "cannot go with copies: a copy must not change its host";
+    const what = "cannot go with copies: a temporary cluster must not change its host";
     issues.push(copyConflict([...origin.path, "system"], what, "move it to a site without copies"));
   }
   return issues;
@@ -86,7 +92,7 @@ function checkSettings({ copies, origin: { file } }: SiteDraft): Issue[] {
   ]
     .filter(({ value }) => value !== undefined)
     .map(({ path }) =>
-      copyConflict(path, "each copy gets its own value of this setting", "remove it"),
+      copyConflict(path, "each temporary cluster gets its own value of this setting", "remove it"),
     );
 }
 
@@ -122,7 +128,7 @@ function checkEndpoint(site: SiteDraft): Issue[] {
   if (!endpoint || firstCopyIps(site).some(({ address }) => address === endpoint.value)) return [];
   return issueIfKeySet(
     endpoint,
-    "would lead to the same cluster in all copies",
+    "would be the same for all temporary clusters",
     "replace it with virtualIp, or write the ip of a controller or one of copies.addresses",
   );
 }
@@ -178,7 +184,7 @@ function addressCheck(site: SiteDraft) {
     for (const number of numbersUpTo(count)) {
       for (const { address: first, owner, fits, cidr } of own) {
         const address = addToIp(first, (number - 1) * step);
-        const who = `${owner} of copy ${number}`;
+        const who = `${owner} of temporary cluster ${number}`;
         const fault = (what: string) => ({ number, what: `${who} gets ${what}` });
         if (cidr !== undefined && !fits(cidr, address)) {
           return fault(`${address}, which is not a host address of ${ipNetwork(cidr)}`);
@@ -200,5 +206,9 @@ export function beyondCount(copy: NumberedCopy, count: number): Issue {
   const stack = copyStackName(copy);
   const remedy =
     "raise count, or remove that stack: " + pulumiCommand("destroy", "--remove", stack);
-  return copyConflict(["copies", "count"], `is ${count}, so there is no copy ${stack}`, remedy);
+  return copyConflict(
+    ["copies", "count"],
+    `is ${count}, so there is no temporary cluster ${stack}`,
+    remedy,
+  );
 }

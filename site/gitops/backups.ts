@@ -1,5 +1,5 @@
 /**
- * What the backups in the GitOps tree add to a site. So `claims add-backups` edits no site file,
+ * What the backups in the GitOps tree add to a site. So `pvc add-backups` edits no site file,
  * which may be a program. It reads files of the tree.
  */
 import { join } from "node:path";
@@ -18,7 +18,7 @@ import { KEPT_BACKUPS } from "../cluster/schema";
 import type { BackupModel, SiteModel } from "../model";
 import type { GitOpsTreeModel } from "./model";
 
-/** The absolute paths of the files that `claims add-backups` writes. */
+/** The absolute paths of the files that `pvc add-backups` writes. */
 export function backupFilePaths({ directory, path }: GitOpsTreeModel) {
   const own = join(directory, CLAIM_BACKUPS_DIRECTORY, path.replace(/^clusters\//, ""));
   return {

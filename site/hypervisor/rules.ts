@@ -65,7 +65,7 @@ function exceeded(
   const total = copies * sum(needs.map(({ mib }) => mib));
   if (limit === undefined || total <= limit) return [];
   const list = needs.map(({ vm, mib }) => `${vm} ${formatSize(mib)}`).join(", ");
-  const who = copies === 1 ? "its VMs" : `${copies} copies of its VMs`;
+  const who = copies === 1 ? "its VMs" : `the VMs of ${copies} temporary clusters`;
   const what = `${who} need ${formatSize(total)}, but ${key} is ${formatSize(limit)} (${list})`;
   const fewer = copies === 1 ? "" : "lower copies.count, ";
   const remedy = `${fewer}move a VM, make it smaller, or raise ${key}`;

@@ -15,7 +15,7 @@ export interface SiteDefinition {
   onDestroy?: "keep" | "erase" | undefined;
   /**
    * Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on:
-   * docs/temporary-clusters.md. Default: the site has one lasting stack.
+   * docs/temporary-clusters.md. Default: the site has one permanent stack.
    */
   copies?: {
     /** How many temporary clusters can exist at the same time, 1 to 64. */
@@ -833,7 +833,7 @@ export interface ClusterDefinition {
     keep?: number | undefined;
     /**
      * How often a controller makes a scheduled backup. Default: none. After backup
-     * setup or claims add-backups, none means daily.
+     * setup or pvc add-backups, none means daily.
      */
     schedule?: "none" | "hourly" | "daily" | "weekly" | undefined;
   } | undefined;

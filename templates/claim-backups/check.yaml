@@ -1,4 +1,4 @@
-# Checks the backups in the store, and then calls your URL. Its script is in generated.yaml.
+# Checks the backups in the bucket, and then calls your URL. Its script is in generated.yaml.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -31,9 +31,9 @@ spec:
               env:
                 - { name: HOME, value: /tmp }
                 # After so many checks, all data has been read back once. Raise it, up to 256, if
-                # your store charges for downloads.
+                # your bucket charges for downloads.
                 - { name: READ_DAYS, value: "28" }
-                # How long the store may take for its first answer.
+                # How long the bucket may take for its first answer.
                 - { name: OPEN_SECONDS, value: "120" }
               securityContext:
                 allowPrivilegeEscalation: false

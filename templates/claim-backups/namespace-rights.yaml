@@ -1,4 +1,4 @@
-# The wrapper of restic reads the volume of each claim, and annotates its own pod.
+# The wrapper of restic reads the volume of each PVC, and annotates its own pod.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -65,7 +65,7 @@ init_alone() {
   # BusyBox's timeout returns the exit code of the program, so only the clock shows the limit.
   end=$((SECONDS + INIT_SECONDS))
   timeout "$INIT_SECONDS" "$RESTIC" "$@" || code=$?
-  ((code == 0 || SECONDS < end)) || echo "Fatal: the store has not answered for $INIT_SECONDS s" >&2
+  ((code == 0 || SECONDS < end)) || echo "Fatal: the bucket gave no answer for $INIT_SECONDS s" >&2
   set_holder /spec/holderIdentity "$holder" ""
   return "$code"
 }
@@ -114,7 +114,7 @@ find_refusal() {
     echo "its earlier backups cannot be listed, so its volume may be a stale one"
   elif [[ -n $later ]]; then
     echo "another cluster has given it the later volume $later. See the backups with" \
-      "pulumi-microvm claims list. Then choose with claims restore or claims accept"
+      "pulumi-microvm pvc list. Then choose with pvc restore or pvc accept"
   fi
 }
 

@@ -1,4 +1,4 @@
-# Keeps the backups going after a claim is deleted. Its script is in generated.yaml.
+# Keeps the backups going after a PVC is deleted. Its script is in generated.yaml.
 apiVersion: batch/v1
 kind: CronJob
 metadata:

@@ -334,7 +334,7 @@ test("a claim that cannot be read is refused and never counts as absent", async 
   mkdirSync(box.path("state/hosts"), { recursive: true });
   box.write("state/hosts/shared-0.json", '{"version":1}\n');
   expect(await refused(lab, {})).toContain(
-    "the claim of another stack cannot be read: /var/lib/pulumi-microvm/hosts/shared-0.json",
+    "the tenancy of another stack cannot be read: /var/lib/pulumi-microvm/hosts/shared-0.json",
   );
 });
 

@@ -228,7 +228,7 @@ describe("pods that do not run", () => {
       (name) => makePod(name, unscheduled("0/3 nodes are available: Insufficient cpu")),
       "pod p/p-1: Unschedulable: 0/3 nodes are available: Insufficient cpu",
     ],
-    ["a volume claim is pending", "q", makeClaimed, "volume claim q/data: Pending"],
+    ["a PVC is pending", "q", makeClaimed, "PVC q/data: Pending"],
     [
       "an image cannot be pulled",
       "r",

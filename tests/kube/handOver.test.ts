@@ -235,7 +235,7 @@ describe("the gate", () => {
     expect(lines).toContain("Deployment l/l is ready: its controller has not seen it yet");
     expect(lines).toContain("pod l/l-1: Unschedulable: 0/3 nodes are available");
     expect(lines).toContain("pod l/l-1: container main: ImagePullBackOff: manifest unknown");
-    expect(lines).toContain("volume claim l/data: Pending");
+    expect(lines).toContain("PVC l/data: Pending");
     const events = lines.filter((line) => line.includes("event FailedMount"));
     expect(events.map((line) => line.split(" ").pop())).toEqual(["7", "6", "5", "4", "3"]);
     if (!(error instanceof InitFailed)) throw new Error("nothing was recorded");

@@ -309,7 +309,7 @@ describe("reattach", () => {
     const changes: Record<string, () => Promise<unknown>> = {
       "the pod second": () => addPod("second"),
       "the pod first": () => deletePod("first").then(() => addPod("first")),
-      "the claim shop/asked": async () => {
+      "the PVC shop/asked": async () => {
         for (const pod of ["first", "second"]) await deletePod(pod);
         await storage.delete(pvcApiPath(claim));
         await soon("the claim is gone", async () => !(await getPvc(storage.objects, claim)));
@@ -382,7 +382,7 @@ describe("purge", () => {
     const volume = await made(claim, "text");
     await stack.up(SITE);
     for (const name of [volume, "shop/purged"]) {
-      await expect(purge(name)).rejects.toThrow("is bound to the claim shop/purged");
+      await expect(purge(name)).rejects.toThrow("is bound to the PVC shop/purged");
     }
     await storage.deleteClaim(claim);
     await reattach(volume);
@@ -450,7 +450,7 @@ describe("a directory", () => {
     const claim = inShop("young");
     const volume = await released(claim, "only copy");
     await storage.sh(`kubectl delete pv ${volume}`);
-    await expect(adopt(claim, volume, "attic")).rejects.toThrow("no app has made the claim");
+    await expect(adopt(claim, volume, "attic")).rejects.toThrow("no app has made the PVC");
     const empty = await made(claim, "");
     await adopt(claim, volume, "attic");
     expect(await adopt(claim, volume, "attic")).toMatchObject({ replaced: [empty] });

@@ -128,7 +128,7 @@ describe("a shared host", () => {
     const before = { contents: box.contents(), journal: box.journal() };
     const { code, output } = box.run("host-claim", prod);
     expect(code).toBe(1);
-    expect(output).toMatch(/^n0nce fail stale\tanother stack changed its claim/);
+    expect(output).toMatch(/^n0nce fail stale\tanother stack changed its tenancy/);
     expect({ contents: box.contents(), journal: box.journal() }).toEqual(before);
   });
 

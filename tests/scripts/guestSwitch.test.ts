@@ -236,7 +236,7 @@ test("a system of another guest, and one outside the guest's store, are refused 
   expect(other.output).toMatch(/the guest is \S+, the system is for another/);
   rmSync(box.path("store", "b"), { recursive: true });
   const unseen = switchTo(box.path("store", "b"));
-  expect(unseen.output).toContain("its store is not the hypervisor's");
+  expect(unseen.output).toContain("its Nix store is not the hypervisor's");
   expect(unseen.code).toBe(1);
   expect(current()).toBe("a");
   expect(armed()).toBe(false);

@@ -95,16 +95,17 @@ const SPELLINGS = table(
 
 const COPIES = `## Sites with copies
 
-A copy is a [temporary cluster](temporary-clusters.md).
-Copy 2 of stacks/dev.yaml is the stack \`dev-2\`. Its cluster is \`NAME-2\`, and its VM \`kw1\` is
+The key \`copies\` defines numbered [temporary clusters](temporary-clusters.md).
+Number 2 of stacks/dev.yaml is the stack \`dev-2\`. Its cluster is \`NAME-2\`, and its VM \`kw1\` is
 \`dev-2-kw1\` on the hypervisor, with at most 63 characters. The host name stays \`kw1\`. An
-address that moves with the copy also moves where another key repeats it, such as \`endpoint\`,
+address that moves with the number also moves where another key repeats it, such as \`endpoint\`,
 \`nameservers\` or a setting. It does not move inside a URL, or in the GitOps tree.`;
 
 const REFUSED_WITH_COPIES =
-  "`validate` refuses keys that would be the same in all copies, such as `mac`, `pciDevices`, " +
-  "`forward` and writable shares. A copy also cannot have `import`, `protect` or `system`. " +
-  "`memory` and `disk` of each hypervisor must hold all copies.";
+  "`validate` refuses keys that would be the same in all temporary clusters, " +
+  "such as `mac`, `pciDevices`, " +
+  "`forward` and writable shares. They also cannot have `import`, `protect` or `system`. " +
+  "`memory` and `disk` of each hypervisor must hold all temporary clusters.";
 
 const FORMAT = [
   COPIES,

@@ -90,7 +90,9 @@ function ofCopies(
   if (!isInAllCopies(subject, address, facts)) return undefined;
   const key = facts.cluster.loadBalancer ? "cluster.loadBalancer.addresses" : "copies.addresses";
   return {
-    what: `all ${facts.copies?.count ?? 0} copies would ask for the same fixed address`,
+    what:
+      `all ${facts.copies?.count ?? 0} temporary clusters ` +
+      `would ask for the same fixed address`,
     remedy: `name it in ${key}, and use that variable`,
   };
 }

@@ -90,7 +90,7 @@ function ofCopies(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueIs
   const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
   if (pool.isDisabled || !isCommon) return undefined;
   return {
-    what: `all ${facts.copies?.count ?? 0} copies would announce the same addresses`,
+    what: `all ${facts.copies?.count ?? 0} temporary clusters would announce the same addresses`,
     remedy: pool.isOfCilium
       ? `move them to cluster.loadBalancer.range of the site, and replace the pool and its ` +
         `policy by ${IP_POOL_TEMPLATE}`

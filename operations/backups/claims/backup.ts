@@ -64,7 +64,7 @@ export async function backUpNamespace(
   const { objects, call } = work;
   const { namespace } = schedule;
   const path = `${K8UP_API}/namespaces/${namespace}/backups`;
-  const doing = `backing up the claims of ${namespace}`;
+  const doing = `backing up the PVCs of ${namespace}`;
   const failure = (cause: string): ProviderError =>
     new ProviderError(
       "operation",

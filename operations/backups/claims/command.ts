@@ -106,7 +106,7 @@ export async function backUpClaimsAndReport(
   await refuseStaleVolumes(work, schedule);
   const { began, explainClaim } = await backUpNamespace(work, schedule);
   const claims = (await observe()).filter(([, { state }]) => state !== "excluded");
-  if (claims.length === 0) terminal.print(`${schedule.namespace} has no claim to back up.`);
+  if (claims.length === 0) terminal.print(`${schedule.namespace} has no PVC to back up.`);
   let isComplete = true;
   for (const [claim, { newest, lastFailure, skipped, otherLine }] of claims) {
     if (skipped !== undefined) {
@@ -129,7 +129,7 @@ export async function backUpClaimsAndReport(
       cause !== undefined || lastFailure !== undefined
         ? `error: ${claim} has no complete new backup: ${cause ?? "restic has failed"}\n` +
             "Repeat the command when that is resolved."
-        : `error: K8up lists no new backup of ${claim}. It skips a claim that is neither ` +
+        : `error: K8up lists no new backup of ${claim}. It skips a PVC that is neither ` +
             `ReadWriteOnce nor ReadWriteMany. ${EXCLUDE_CLAIM_REMEDY}`,
     );
   }
@@ -208,7 +208,7 @@ export function claimsRestoreCommand(
 ): Promise<ExitCode> {
   const { snapshot, yes = false } = flags;
   if (snapshot !== undefined && names.length > 1) {
-    failUsage("a snapshot has the data of only one claim", "Pass one claim with --snapshot.");
+    failUsage("a snapshot has the data of only one PVC", "Pass one PVC with --snapshot.");
   }
   return withClaims(terminal, flags, async (work, site) => {
     const { call, isDataGone } = work;
@@ -282,7 +282,7 @@ function describeRestore(
 
 function lossesText(name: PvcName, { lost, items, cause }: RestoreLosses): string {
   return [
-    `The store cannot supply ${plural(lost, "path")} of ${pvcTitle(name)}:`,
+    `The bucket cannot supply ${plural(lost, "path")} of ${pvcTitle(name)}:`,
     ...items.map((item) => `  ${printable(item)}`),
     ...(lost > items.length ? [`  and ${lost - items.length} more`] : []),
     `restic says: ${cause}`,
@@ -304,13 +304,13 @@ const damagedBackupError = (name: PvcName, words: readonly string[]): ProviderEr
     "data-loss",
     `${pvcTitle(name)} is unchanged, because a part of its backup cannot be read`,
     "To restore all other files:\n    " +
-      ownCommand(`claims restore ${words.join(" ")} --partial`) +
-      `\n  To choose another backup:\n    ${ownCommand(`claims snapshots ${pvcTitle(name)}`)}`,
+      ownCommand(`pvc restore ${words.join(" ")} --partial`) +
+      `\n  To choose another backup:\n    ${ownCommand(`pvc list ${pvcTitle(name)}`)}`,
   );
 
 const alreadyRestoredText = (claim: string): string =>
   `${claim} is restored already. To restore it again, add --snapshot with an ID of: ` +
-  ownCommand(`claims snapshots ${claim}`);
+  ownCommand(`pvc list ${claim}`);
 
 function planText({ name, claim, pods, source }: ClaimRestorePlan): string {
   const lines = [];

@@ -86,7 +86,7 @@ export async function planClaimRestore(
       throw new ProviderError(
         "input",
         what,
-        `First finish it: ${ownCommand(`claims restore ${title}`)}`,
+        `First finish it: ${ownCommand(`pvc restore ${title}`)}`,
       );
     }
     return { name, claim, pods, source: { filled: filled.metadata.name } };
@@ -106,7 +106,7 @@ export async function planClaimRestore(
       [`choose the backup for ${title}: ${choice.doubt}`, ...describeClaimHistory(history)].join(
         "\n",
       ),
-      `Run: ${ownCommand(`claims restore ${title} --snapshot ID`)}`,
+      `Run: ${ownCommand(`pvc restore ${title} --snapshot ID`)}`,
     );
   }
   return { name, claim, pods, source: { snapshot: choice.snapshot, history, access, like } };
@@ -123,8 +123,8 @@ export async function listBackupsOfClaim(work: ClaimWork, name: PvcName): Promis
 export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise<void> {
   const { volume } = await readClaim(work, name);
   if (volume === undefined) {
-    const what = `the cluster has no bound claim ${pvcTitle(name)}`;
-    throw new ProviderError("input", what, `To list the claims, run: ${ownCommand("status")}`);
+    const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
+    throw new ProviderError("input", what, `To list the PVCs, run: ${ownCommand("status")}`);
   }
   const now = new Date().toISOString();
   await markClaimAccepted(work, name, now);
@@ -149,14 +149,14 @@ export async function markClaimAccepted(
 function requireProvisioned(claim: KubePvc | undefined, title: string): KubePvc {
   if (claim === undefined) {
     const remedy =
-      "Check the name. If the tree lacks the claim, " + `commit it and run ${ownCommand("up")}.`;
-    throw new ProviderError("input", `the cluster has no claim ${title}`, remedy);
+      "Check the name. If the tree lacks the PVC, " + `commit it and run ${ownCommand("up")}.`;
+    throw new ProviderError("input", `the cluster has no PVC ${title}`, remedy);
   }
   if (!statesItsVolume(claim) && claim.spec["storageClassName"]) return claim;
   throw new ProviderError(
     "input",
     `${title} cannot get a new volume: it names its volume, or has no storage class`,
-    "Create the claim again, with a storageClassName and without volumeName. " +
+    "Create the PVC again, with a storageClassName and without volumeName. " +
       "Then repeat the command.",
   );
 }
@@ -172,7 +172,7 @@ async function readHistory(
   throw new ProviderError(
     "input",
     `${access.repository} has no backup of ${pvcTitle(name)}`,
-    "If it had one, the project, the stack, the namespace and the claim need their former names.",
+    "If it had one, the project, the stack, the namespace and the PVC need their former names.",
   );
 }
 

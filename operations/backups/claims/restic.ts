@@ -37,7 +37,7 @@ const LISTING_TASK = "list";
 const LISTING_SECONDS = 600;
 /** An exit code of restic. */
 const NO_REPOSITORY = 10;
-const REPEAT = "The claim is unchanged. Correct that, and repeat the command.";
+const REPEAT = "The PVC is unchanged. Correct that, and repeat the command.";
 
 /** Reads the snapshots of a claim from the repository itself. */
 export async function listResticSnapshots(
@@ -155,10 +155,10 @@ export async function restoreWithRestic(
 const DAMAGED_INDEX = /<index\/\w+>|Unknown blob|not found in repository/;
 
 const repairIndexRemedy = ({ repository }: ResticAccess): string =>
-  "The index of the repository may be damaged. The claim is unchanged. Rebuild the index, " +
-  "with the keys of the store in your environment, and repeat the command:\n" +
+  "The index of the repository may be damaged. The PVC is unchanged. Rebuild the index, " +
+  "with the keys of the bucket in your environment, and repeat the command:\n" +
   `    restic -r ${printableShellWord(repository)} repair index\n` +
-  `  For its password:\n    ${ownCommand("claims password")}`;
+  `  For its password:\n    ${ownCommand("pvc password")}`;
 
 interface PodTask {
   namespace: string;
@@ -234,7 +234,7 @@ const otherCommandError = (doing: string): ProviderError =>
   new ProviderError(
     "foreign",
     `${doing} failed: somebody else has deleted or replaced its pod`,
-    "Unless another command restores this claim, repeat the command.",
+    "Unless another command restores this PVC, repeat the command.",
   );
 
 /** Returns the pod when it has succeeded or failed. */

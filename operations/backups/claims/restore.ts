@@ -100,7 +100,7 @@ const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
     "operation",
     `${pvcTitle(claim)} is unchanged, because its app also needs ${pvcTitle(failed)}`,
     "Its new volume is ready. Repeat the command for both, or take only this one:\n    " +
-      ownCommand(`claims restore ${pvcTitle(claim)}`),
+      ownCommand(`pvc restore ${pvcTitle(claim)}`),
   );
 
 /** Steps 1 and 2. Returns the name of the volume. */
@@ -148,7 +148,7 @@ async function ensureInterim({ objects }: ClaimWork, { metadata, spec }: KubePvc
     throw new ProviderError(
       "operation",
       `${pvcTitle(metadata)} cannot get a new volume: ${error.message}`,
-      "A restore needs a second claim of the same size while it runs. Allow that, for example " +
+      "A restore needs a second PVC of the same size while it runs. Allow that, for example " +
         "in the ResourceQuota, and repeat the command.",
     );
   }
@@ -157,8 +157,8 @@ async function ensureInterim({ objects }: ClaimWork, { metadata, spec }: KubePvc
 async function requireInterim({ objects }: ClaimWork, name: PvcName): Promise<KubePvc> {
   const interim = await getPvc(objects, interimName(name));
   if (interim?.metadata.annotations[RESTORING_CLAIM] === pvcTitle(name)) return interim;
-  const what = `the claim ${pvcTitle(interimName(name))} is gone, or no restore has made it`;
-  throw new ProviderError("foreign", what, "Repeat the command when no claim has that name.");
+  const what = `the PVC ${pvcTitle(interimName(name))} is gone, or no restore has made it`;
+  throw new ProviderError("foreign", what, "Repeat the command when no PVC has that name.");
 }
 
 async function requireVolume({ objects }: ClaimWork, name: string): Promise<PersistentVolume> {
@@ -185,7 +185,7 @@ function releaseToClaim(work: ClaimWork, name: PvcName, volumeName: string): Pro
     const pod = await objects.get(podPath);
     if (pod !== undefined) await objects.delete(podPath, pod.metadata.uid);
     await objects.delete(pvcApiPath(interim), claimRef.uid);
-    const what = `timed out waiting for the end of the claim ${pvcTitle(interim)}`;
+    const what = `timed out waiting for the deletion of the PVC ${pvcTitle(interim)}`;
     return new PollAgain(new ProviderError("deadline", what, REPEAT));
   });
 }
@@ -200,7 +200,7 @@ async function attach(
   const current = await getPvc(objects, plan.name);
   const listed = plan.claim?.metadata;
   if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {
-    throw new UnconfirmedLoss(`the claim ${pvcTitle(plan.name)} has changed since the question`);
+    throw new UnconfirmedLoss(`the PVC ${pvcTitle(plan.name)} has changed since the question`);
   }
   // A controller may have replaced its pods meanwhile. Any other pod would not come back.
   const confirm = (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
@@ -209,13 +209,13 @@ async function attach(
         controller === undefined && !plan.pods.some((one) => one.uid === uid),
     );
     if (other === undefined) return Promise.resolve();
-    throw new UnconfirmedLoss(`the pod ${other.name} uses the claim ${claim}, but was not listed`);
+    throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${claim}, but was not listed`);
   };
   const result = await reattachVolume(api, call, { name: volume, confirm, status: call.status });
   const bound = await getPvc(objects, plan.name);
   if (!result.isBound || bound === undefined) {
-    const what = `the restored volume waits for the claim ${result.claim}, which does not exist`;
-    const remedy = `Commit that claim, and run ${ownCommand("up")}. Then repeat the command.`;
+    const what = `the restored volume waits for the PVC ${result.claim}, which does not exist`;
+    const remedy = `Commit that PVC, and run ${ownCommand("up")}. Then repeat the command.`;
     throw new ProviderError("input", what, remedy);
   }
   await markClaimAccepted(work, plan.name);

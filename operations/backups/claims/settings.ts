@@ -97,7 +97,7 @@ export async function findResticAccess(
   const schedule = own.find(({ backend }) => resticRepository(backend));
   const repository = schedule && resticRepository(schedule.backend);
   if (!repository) {
-    const what = `the schedule of ${namespace} does not state the address of its store`;
+    const what = `the schedule of ${namespace} does not state the address of its bucket`;
     const remedy = `Add it to spec.backend, or use restic itself: ${CLAIM_BACKUPS_PAGE}`;
     throw new ProviderError("input", what, remedy);
   }

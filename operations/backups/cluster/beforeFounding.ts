@@ -34,7 +34,7 @@ export async function warnOfBackupsBeforeFounding(
       search.remarks.length === 0 &&
       (await listClaimBackupsInStores(search)).snapshots.size > 0
     ) {
-      return "the store has backups of the claims of an earlier one";
+      return "the bucket has backups of the PVCs of an earlier one";
     }
     return search.remarks[0] && `an earlier one may have backups. ${search.remarks[0]}`;
   };

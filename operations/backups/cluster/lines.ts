@@ -87,7 +87,7 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   if (newest === newestOwn) return { own, ...offerLaterCluster(all, clusters) };
   if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
-      "the store has backups of two clusters: a restored one, and the one that it has replaced",
+      "the bucket has backups of two clusters: a restored one, and the one that it has replaced",
       `For the restored one, add: --backup ${newestOwn}\n  For the other: --backup ${newest}`,
     );
   }
@@ -118,7 +118,7 @@ function offerLaterCluster(
   if (later === undefined) return {};
   return {
     remark:
-      "The store also has backups of a cluster that may have begun later. If that cluster is " +
+      "The bucket also has backups of a cluster that may have begun later. If that cluster is " +
       `the right one, add: --backup ${later.name}`,
   };
 }

@@ -85,7 +85,7 @@ export async function findClusterBackups(
           name,
           identity: snapshot.hostname,
           marks: parseVmMarks(snapshot.tags?.join() ?? ""),
-          place: "in the store",
+          place: "in the bucket",
           fetch: (to) => reader.download(snapshot, to),
         });
       }

@@ -82,7 +82,7 @@ export const resticCause = (stderr: string): string =>
   stderr
     .replace(/.*signal .* received[^]*/, "")
     .split("\n")
-    .find((line) => line.trim()) ?? "the store does not answer";
+    .find((line) => line.trim()) ?? "the bucket does not answer";
 
 /** Reads a repository, and takes no lock in it. */
 export class ResticReader {

@@ -84,8 +84,8 @@ export async function findAdoption(
 }
 
 function refuseWithoutClaim(name: string): never {
-  const remedy = `Name its claim: ${ownCommand(`reattach ${name} --claim NAMESPACE/NAME`)}`;
-  throw new ProviderError("input", `the cluster does not know the claim of ${name}`, remedy);
+  const remedy = `Name its PVC: ${ownCommand(`reattach ${name} --pvc NAMESPACE/NAME`)}`;
+  throw new ProviderError("input", `the cluster does not know the PVC of ${name}`, remedy);
 }
 
 function requireSameClaim({ metadata, spec }: PersistentVolume, wanted: PvcName): void {
@@ -93,8 +93,8 @@ function requireSameClaim({ metadata, spec }: PersistentVolume, wanted: PvcName)
   if (owner === pvcTitle(wanted)) return;
   throw new ProviderError(
     "input",
-    `the volume ${metadata.name} belongs to the claim ${owner}, and not to ${pvcTitle(wanted)}`,
-    "Omit --claim. Or, if status lists the volume as released, remove it and repeat the command. " +
+    `the volume ${metadata.name} belongs to the PVC ${owner}, and not to ${pvcTitle(wanted)}`,
+    "Omit --pvc. Or, if status lists the volume as released, remove it and repeat the command. " +
       `Its directory stays: kubectl delete pv ${metadata.name}`,
   );
 }
@@ -132,11 +132,11 @@ export async function adoptVolumeDirectory(
 async function requireClaimAndNode(objects: KubeRestClient, adoption: Adoption): Promise<KubePvc> {
   const { volume, node, path } = adoption;
   const title = pvcTitle(adoption.claim);
-  const then = `and run up. Then: ${ownCommand(`reattach ${volume} --claim ${title}`)}`;
+  const then = `and run up. Then: ${ownCommand(`reattach ${volume} --pvc ${title}`)}`;
   const claim = await getPvc(objects, adoption.claim);
   if (claim === undefined) {
-    const what = `no app has made the claim ${title}. The data stays in ${path} on ${node}`;
-    throw new ProviderError("input", what, `If you need it, commit that claim, ${then}`);
+    const what = `no app has made the PVC ${title}. The data stays in ${path} on ${node}`;
+    throw new ProviderError("input", what, `If you need it, commit that PVC, ${then}`);
   }
   if ((await objects.get(`/api/v1/nodes/${node}`)) !== undefined) return claim;
   const what = `${node} has the data of ${title}, but runs no pods`;

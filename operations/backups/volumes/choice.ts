@@ -51,7 +51,7 @@ export function refuseUnfitVolume(
   const { name, deletionTimestamp } = volume.metadata;
   const wanted = pvcTitle(claimName);
   if (pvcTitle(volume.spec.claimRef) !== wanted) {
-    const what = `the volume ${name} no longer belongs to the claim ${wanted}`;
+    const what = `the volume ${name} no longer belongs to the PVC ${wanted}`;
     throw new ProviderError("operation", what, `Check it with: ${ownCommand("status")}`);
   }
   if (!hasRetainPolicy(volume) || deletionTimestamp !== undefined) {
@@ -65,13 +65,13 @@ export function refuseUnfitVolume(
   if (claim === undefined) return;
   const { volumeMode, volumeName } = claim.spec;
   const instead = (line: string): string =>
-    `Write ${line} in the manifest of the claim, and delete the claim. Then repeat the command.`;
+    `Write ${line} in the manifest of the PVC, and delete the PVC. Then repeat the command.`;
   if (volumeMode !== volume.spec.volumeMode) {
-    const what = `the claim ${wanted} has another volumeMode than the volume ${name}`;
+    const what = `the PVC ${wanted} has another volumeMode than the volume ${name}`;
     throw new ProviderError("input", what, instead(`volumeMode: ${volume.spec.volumeMode}`));
   }
   if (statesItsVolume(claim) && volumeName !== name) {
-    const what = `the claim ${wanted} asks for the volume ${volumeName}`;
+    const what = `the PVC ${wanted} asks for the volume ${volumeName}`;
     throw new ProviderError("input", what, instead(`volumeName: ${name}`));
   }
 }

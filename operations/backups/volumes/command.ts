@@ -68,7 +68,7 @@ function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boo
   );
   const first = isDeleted
     ? `The PVC ${claim} is being deleted. Its volume is retained now, and gets a new PVC.`
-    : `The claim ${claim} has another volume now, which is kept.`;
+    : `The PVC ${claim} has another volume now, which is kept.`;
   return [`${first} These pods restart:`, ...lines].join("\n");
 }
 
@@ -94,13 +94,13 @@ const describeOutcome = (
   { volume, size, claim, isBound }: ReattachResult,
 ): string =>
   isBound
-    ? `The claim ${claim} of ${stack} has the volume ${volume} (${size})`
-    : `The volume ${volume} is reserved for the next claim ${claim} of ${stack}`;
+    ? `The PVC ${claim} of ${stack} has the volume ${volume} (${size})`
+    : `The volume ${volume} is reserved for the next PVC ${claim} of ${stack}`;
 
 function describeDetails({ size, isBound, replaced }: ReattachResult): string[] {
   if (isBound) return replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`];
   return [
-    `Commit that claim unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
+    `Commit that PVC unless the tree has it, and run ${ownCommand("up")}. If it asks ` +
       `for more than ${size} or for other access modes, repeat this command then.`,
   ];
 }

@@ -260,7 +260,7 @@ class Reattachment {
     await this.keepSiblings(pods);
     if (isReplaced) return this.deleteClaim(claim, pods);
     if (claim.spec.volumeName === "") await this.pointAtVolume(claim);
-    return "waiting for Kubernetes to bind the claim";
+    return "waiting for Kubernetes to bind the PVC";
   }
 
   /** Ends the pods of a deleted claim that has the volume, once nothing can be lost by that. */
@@ -292,7 +292,7 @@ class Reattachment {
     await this.request.confirm(pvcTitle(this.claimName), listed.pods.map(toPodUsingPvc), isOwn);
     this.listed = listed;
     this.isClaimDeleted = listed.claim.metadata.deletionTimestamp !== undefined;
-    return "reading the claim again";
+    return "reading the PVC again";
   }
 
   /** Throws if the volume or the claim has changed since the question, except by this command. */
@@ -307,7 +307,7 @@ class Reattachment {
       (isPvReserved(volume) || volume.spec.claimRef.uid === spec.claimRef.uid);
     if (!isSameVolume) throw changed(`the volume ${this.name}`);
     if (this.isClaimDeleted || claim?.metadata.uid === this.listed.claim.metadata.uid) return;
-    throw changed(`the claim ${pvcTitle(this.claimName)}`);
+    throw changed(`the PVC ${pvcTitle(this.claimName)}`);
   }
 
   /** Throws for a pod that was not listed, unless it replaces one that this command has deleted. */
@@ -321,7 +321,7 @@ class Reattachment {
     const other = pods.find((one) => !isListed(one));
     if (other === undefined) return;
     throw new UnconfirmedLoss(
-      `the pod ${other.name} uses the claim ${pvcTitle(this.claimName)}, but was not listed; ` +
+      `the pod ${other.name} uses the PVC ${pvcTitle(this.claimName)}, but was not listed; ` +
         "it was not deleted",
     );
   }
@@ -393,7 +393,7 @@ class Reattachment {
     for (const { name, uid } of pods) {
       await this.objects.delete(`/api/v1/namespaces/${metadata.namespace}/pods/${name}`, uid);
     }
-    return "waiting for the pods and the claim to end";
+    return "waiting for the pods and the PVC to end";
   }
 
   /**
@@ -411,7 +411,7 @@ class Reattachment {
       if (isNotFound(error) || isNamespaceEnding(error)) return undefined;
       throw error;
     }
-    return "waiting for Kubernetes to bind the claim";
+    return "waiting for Kubernetes to bind the PVC";
   }
 
   /** With `volumeName`, Kubernetes binds a reserved volume of any size and class. */
@@ -426,7 +426,7 @@ class Reattachment {
   }
 
   private async finish({ volume, others }: Found, claim: KubePvc): Promise<Waiting> {
-    if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the claim";
+    if (claim.status.phase !== "Bound") return "waiting for Kubernetes to bind the PVC";
     if (!isVolumeReattaching(volume)) return undefined;
     // Gives the fields back to their former managers. Otherwise, the next server-side apply of a
     // changed field would conflict with us.

@@ -96,7 +96,7 @@ async function refuseEmptyIfScheduled({ objects }: ClaimWork, claim: string): Pr
   throw new ProviderError(
     "input",
     `${claim} may have backups after all, so it was not made empty`,
-    `To restore it: ${ownCommand(`claims restore ${claim}`)}`,
+    `To restore it: ${ownCommand(`pvc restore ${claim}`)}`,
   );
 }
 
@@ -110,7 +110,7 @@ async function findReasonNotToRestore(
   const isBegun = volumes.some((one) => one.metadata.annotations[RESTORING_CLAIM] === step.claim);
   if (isBegun) return undefined;
   const claim = await getPvc(work.objects, splitClaimTitle(step.claim));
-  if (claim === undefined) return "is not restored: no app has made that claim. Its backups stay";
+  if (claim === undefined) return "is not restored: no app has made that PVC. Its backups stay";
   const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
   if (volume === undefined || (await work.isDataGone(volume))) return undefined;
   const { creationTimestamp, annotations } = volume.metadata;
@@ -123,7 +123,7 @@ async function awaitClaimsAndSchedules(
   { objects, call }: ClaimWork,
   steps: readonly ClaimRecovery[],
 ): Promise<void> {
-  const pace = { ...within(call, APPLY_SECONDS), name: "the claims", pauseMs: 2000 };
+  const pace = { ...within(call, APPLY_SECONDS), name: "the PVCs", pauseMs: 2000 };
   const applied = poll(pace, async () => {
     const scheduled = (await listBackupSchedules(objects)).map(({ namespace }) => namespace);
     for (const { claim, action, lostVolume } of steps) {

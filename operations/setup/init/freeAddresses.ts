@@ -62,7 +62,9 @@ export async function findFreeAddresses(
   if (usable.length >= machines) {
     return { machines: usable.slice(0, machines), services: ofServices() };
   }
-  const each = copies ? ` for each of ${copies.count} copies, ${copies.addressStep} apart` : "";
+  const each = copies
+    ? ` for each of ${copies.count} temporary clusters, ${copies.addressStep} apart`
+    : "";
   const where = range === undefined ? lan.network : "--addresses";
   failUsage(
     `${where} has too few free addresses: found ${free.length}, the site needs ${machines}${each}`,

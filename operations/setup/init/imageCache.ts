@@ -28,7 +28,8 @@ export function imageCacheProposal({ vms, hypervisors, cluster }: SiteModel): st
     ([registry, port]) => `  ${registry}: http://${address.replace(/\/\d+$/, "")}:${port}`,
   );
   return [
-    `Each copy downloads its images again. For a cache, add to the configuration of ${host.name}:`,
+    `Each temporary cluster downloads its images again. ` +
+      `For a cache, add to the configuration of ${host.name}:`,
     indentLines([`microvm-virtualization.imageCache.address = "${address}";`]),
     `Then add this below cluster in the site. See ${DOCS}/images.md`,
     indentLines(["mirrors:", ...mirrors]),

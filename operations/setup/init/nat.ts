@@ -90,7 +90,7 @@ export function freeBehind({ cidr }: NatNetwork, used: readonly string[], copies
   const free = Array.from({ length: 255 - FIRST_VM }, (_, index) =>
     cidr.replace(/0\/24$/, String(FIRST_VM + index)),
   ).filter((ip) => !used.includes(ip));
-  const remedy = "Use fewer copies, or remove VMs of other stacks.";
+  const remedy = "Lower --copies, or remove VMs of other stacks.";
   return freeInAll(free, copies)[0] ?? failUsage(`${cidr} has too few free addresses`, remedy);
 }
 

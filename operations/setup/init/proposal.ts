@@ -242,11 +242,11 @@ export function tooSmall(hosts: readonly NewHost[], ...kinds: ProposedRole[]): C
   );
   const hasRoomForVm = hosts.some((host) => fits("vm", shareOf(host)));
   const { copies = 1 } = hosts[0] ?? {};
-  const each = copies > 1 ? `, in each of ${copies} copies` : "";
+  const each = copies > 1 ? `, in each of ${copies} temporary clusters` : "";
   const other = kinds.length > 1 && hasRoomForVm ? ", or pass --no-cluster" : "";
   const remedies = [
     `Free some memory or disk space, or use a larger host${other}.`,
-    copies > 1 && "Fewer copies need less.",
+    copies > 1 && "Fewer temporary clusters need less.",
     hosts.some(isUsedByOtherStacks) &&
       "To free memory of another stack, lower `memory` of its VMs, and run up there.",
     notShared(hosts)?.remedy,

@@ -86,7 +86,10 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
     failUsage(`${siteFile} already exists, and --copies does not change it`, remedy);
   }
   if (copies !== undefined && flags.manageSystem === true) {
-    failUsage("a site with copies cannot deploy the system of a host", "Omit --manage-system.");
+    failUsage(
+      "a site of temporary clusters cannot deploy the system of a host",
+      "Omit --manage-system.",
+    );
   }
   const others = hasProject ? readOtherSites(directory, shortStack) : [];
   if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
@@ -149,10 +152,10 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
     );
   }
   if (flags.copies !== undefined && flags.fromInventory !== undefined) {
-    failUsage("imported VMs cannot be copies", "Omit --copies or --from-inventory.");
+    failUsage("a temporary cluster cannot import VMs", "Omit --copies or --from-inventory.");
   }
   if ((flags.copies ?? 0) > MAX_COPIES) {
-    failUsage(`a site has at most ${MAX_COPIES} copies`, "Lower --copies.");
+    failUsage(`a site has at most ${MAX_COPIES} temporary clusters`, "Lower --copies.");
   }
   if (flags.gitops === true && flags.cluster === false) {
     failUsage(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);

@@ -59,8 +59,8 @@ const IMPORT_COMMENTS = {
 
 export const COMMENTS: Readonly<Record<string, string>> = {
   copies:
-    "Numbered throw-away stacks. The addresses below are those of copy 1, and each further copy\n" +
-    " adds addressStep. For more VMs or copies, make sure that their addresses are free.",
+    "Numbered temporary clusters. The addresses below are those of number 1. Each further one\n" +
+    " adds addressStep. For more VMs or clusters, make sure that their addresses are free.",
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
   networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",

@@ -89,7 +89,7 @@ export const explainUnboundClaim = (claim: string): StackFinding =>
     `data of ${claim}`,
     `${claim} has backups, but no volume.`,
     `To get its data back:\n${claimsSubcommand("restore", [claim])}`,
-    "If you no longer need it, delete the claim.",
+    "If you no longer need it, delete the PVC.",
   );
 
 export const explainSkippedClaim = (claim: string, cause: string): StackFinding =>

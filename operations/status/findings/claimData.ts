@@ -21,7 +21,7 @@ const listNames = (rows: readonly ClaimRow[]): string =>
   shortList(MAX_FINDING_NAMES, claimRowNames(rows));
 
 const nameData = (rows: readonly ClaimRow[]): string =>
-  `data of ${rows.length === 1 ? listNames(rows) : plural(rows.length, "claim")}`;
+  `data of ${rows.length === 1 ? listNames(rows) : plural(rows.length, "PVC")}`;
 
 export function findClaimDataFaults(stack: ObservedStack, now: number): StackFinding[] {
   const { apps } = stack;
@@ -92,7 +92,7 @@ function judgeGoneData(
   if (gone.length === 0) return [];
   const verdict = gone.every(isSeenToBeGone) ? "gone" : "out of reach";
   const what = [
-    `The data of ${plural(gone.length, "claim")} is ${verdict}:`,
+    `The data of ${plural(gone.length, "PVC")} is ${verdict}:`,
     ...gone.map(({ claim, loss }) => (loss ? `${claim}: ${describeVolumeLoss(loss)}` : claim)),
   ];
   const blocked = listBlockedByLostVolume(rows);
@@ -124,7 +124,7 @@ function judgeGoneData(
 function judgeReplacedVolumes(rows: readonly ClaimRow[], now: number): StackFinding[] {
   if (rows.length === 0) return [];
   const what = [
-    "These claims have new volumes, without the data of their backups:",
+    "These PVCs have new volumes, without the data of their backups:",
     ...rows.map(
       ({ claim, unrestored = "", keptUntil }) =>
         `${claim}: last backed up ${formatSnapshotTime(unrestored)}` +
@@ -165,7 +165,7 @@ function judgeCephCopies(
   const isIntended =
     knownRows(hypervisors).some(({ state }) => state === "in maintenance") ||
     knownRows(members).some(({ state }) => state === "drained" || state === "stopped");
-  const what = `Ceph lacks copies of ${listNames(degraded)}.`;
+  const what = `Ceph lacks replicas of ${listNames(degraded)}.`;
   const remedy = "Bring its OSDs back. For the cause: kubectl describe cephcluster -A";
   return [(isIntended ? asNote : asFault)("data", "Ceph", what, remedy)];
 }

@@ -46,10 +46,10 @@ export const mayAwaitRestore = (row: ClaimRow): boolean =>
   !row.isRestored;
 
 export const claimsSubcommand = (name: string, words: readonly string[]): string =>
-  ownCommand(["claims", name, ...words].join(" "));
+  ownCommand(["pvc", name, ...words].join(" "));
 
 /** A restored cluster can also have such a claim, whose data has survived and is the newer one. */
 export const adviseRestoreFirst = (rows: readonly ClaimRow[]): string[] => [
-  "Only if a claim is empty because its data was lost, first bring that back:",
+  "Only if a PVC is empty because its data was lost, first bring that back:",
   `  ${claimsSubcommand("restore", claimRowNames(rows))}`,
 ];

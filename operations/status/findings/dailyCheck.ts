@@ -13,7 +13,7 @@ import { listOpenCheckFaults } from "./superseded";
 import { explainSecondWriter, explainTwoLines } from "./twoLines";
 
 const CHECK = "check of the backups";
-const AGAIN = `Then check again: ${ownCommand("claims check")}`;
+const AGAIN = `Then check again: ${ownCommand("pvc check")}`;
 const LOG = "For its log: kubectl -n k8up logs -l app.kubernetes.io/name=backup-check";
 
 export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFinding[] {
@@ -22,7 +22,7 @@ export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFi
   const { job, hasStore, result, upload, upkeep } = check;
   const found: StackFinding[] = [];
   if (upkeep !== undefined && isOverdue(upkeep, upkeep.lastSuccess, now)) {
-    const what = "The upkeep of the backups fails, so a deleted claim can block them.";
+    const what = "The upkeep of the backups fails, so a deleted PVC can block them.";
     const remedy = "For the cause: kubectl -n k8up describe cronjobs,pods";
     found.push(asFault("backup", "upkeep of the backups", what, remedy));
   }
@@ -40,7 +40,7 @@ export function findDailyCheckFaults(stack: ObservedStack, now: number): StackFi
     found.push(asFault("backup", CHECK, what, remedy));
   } else if (isOverdue(job, result?.time, now)) {
     const since = formatSnapshotTime(result?.time ?? job.created);
-    const remedy = `To run it and see the cause: ${ownCommand("claims check")}`;
+    const remedy = `To run it and see the cause: ${ownCommand("pvc check")}`;
     found.push(asFault("backup", CHECK, `No ${CHECK} has ended since ${since}.`, remedy));
   }
   return found;
@@ -63,7 +63,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
       return asFault(
         "backup",
         "store of the backups",
-        `The daily check cannot open the store: ${cause}`,
+        `The daily check cannot open the bucket: ${cause}`,
         "Check its server. Change its keys with sops, in credentials.sops.yaml, and run up.",
         AGAIN,
       );
@@ -71,7 +71,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
       return asFault(
         "backup",
         "backup of the cluster",
-        `The cluster has no fresh backup in the store: ${cause}`,
+        `The cluster has no fresh backup in the bucket: ${cause}`,
         `To make one, or see the cause: ${ownCommand("backup")}`,
       );
     case "claim":
@@ -79,7 +79,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "backup",
         `backups of ${claim}`,
         `${claim} has no fresh backup: ${cause}`,
-        `To make one, or see the cause: ${ownCommand(`claims backup ${namespace}`)}`,
+        `To make one, or see the cause: ${ownCommand(`pvc backup ${namespace}`)}`,
         `After an edit of the schedule or the namespaces: ${ownCommand("backup setup")}`,
       );
     case "replaced":
@@ -87,8 +87,8 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "data",
         claim,
         `${claim}: ${cause}`,
-        `To get its data back: ${ownCommand(`claims restore ${claim}`)}`,
-        `To keep what it has now: ${ownCommand(`claims accept ${claim}`)}`,
+        `To get its data back: ${ownCommand(`pvc restore ${claim}`)}`,
+        `To keep what it has now: ${ownCommand(`pvc accept ${claim}`)}`,
         AGAIN,
       );
     case "skipped":
@@ -101,7 +101,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
       return asFault(
         "backup",
         "backup of the cluster",
-        `A second cluster sends its backups to the store of this one: ${cause}`,
+        `A second cluster sends its backups to the bucket of this one: ${cause}`,
         "Switch it off. It may run on a host that a recovery has given up.",
         AGAIN,
       );
@@ -125,8 +125,8 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
       return asFault(
         "backup",
         "backup of the cluster",
-        `The cluster's backup is in the store, but the pruning of older ones has failed: ${cause}`,
-        "If the store is append-only, remove prune from schedule.yaml, and run:",
+        `The cluster's backup is in the bucket, but the pruning of older ones has failed: ${cause}`,
+        "If the bucket is append-only, remove prune from schedule.yaml, and run:",
         ownCommand("backup setup"),
         `To try again: ${ownCommand("backup")}`,
       );
@@ -135,7 +135,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         "backup",
         "store of the backups",
         `A repository was wiped or replaced, so its earlier backups are gone: ${cause}`,
-        "Bring it back on the store's server. Or accept the loss:",
+        "Bring it back on the bucket's server. Or accept the loss:",
         "kubectl -n k8up delete configmap backup-check-result",
         AGAIN,
       );

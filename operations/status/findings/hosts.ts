@@ -63,7 +63,7 @@ function listConsequences(stack: ObservedStack, vms: readonly string[]): string[
   const { controllers, hidesCluster } = traceHostOutage(stack);
   if (!controllers.some((name) => vms.includes(name))) return lines;
   if (hidesCluster) {
-    lines.push("The cluster needs this host, so its members, apps and claims were not read.");
+    lines.push("The cluster needs this host, so its members, apps and PVCs were not read.");
   }
   const backup = stack.clusterBackups?.backups.at(-1);
   if (backup !== undefined) {
@@ -71,7 +71,7 @@ function listConsequences(stack: ObservedStack, vms: readonly string[]): string[
     lines.push(`The newest backup of the cluster on ${list(backup.hosts)} is of ${time}.`);
   } else if (stack.backupDuty !== undefined) {
     lines.push(
-      "No other host has a backup of the cluster. If the site has a store, recover looks there.",
+      "No other host has a backup of the cluster. If the site has a bucket, recover looks there.",
     );
   }
   return lines;

@@ -53,7 +53,7 @@ const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 function adviseOnOrphans(stack: ObservedStack): string {
   const { orphans, apps, vms, unfinished, withoutSiteFile } = stack;
   if (apps?.claims.isRead === false) {
-    return "Keep them for now: they may have the data of claims, which were not read.";
+    return "Keep them for now: they may have the data of PVCs, which were not read.";
   }
   const atRisk = knownRows(apps?.claims).filter((claim) =>
     orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),

@@ -9,7 +9,7 @@ const RECOVERY = "recovery";
 
 export function findOpenRecovery({ isInRecovery }: ObservedStack): StackFinding[] {
   if (!isInRecovery) return [];
-  const what = "A recovery has not ended, so VMs and the data of claims can still be missing.";
+  const what = "A recovery has not ended, so VMs and the data of PVCs can still be missing.";
   const remedy = `Unless it still runs, continue it before anything else: ${ownCommand("recover")}`;
   return [asFault("data", RECOVERY, what, remedy)];
 }

@@ -15,12 +15,13 @@ import { erasureScopeOfTenancy, listStack, notACopyError } from "./stackObjects"
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
 export function checkCopyOf({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
   if (before !== undefined && before.copyOf !== copyOf) {
-    const was = before.copyOf === undefined ? "a lasting stack" : `a copy of ${before.copyOf}`;
+    const was =
+      before.copyOf === undefined ? "a permanent stack" : `a temporary cluster of ${before.copyOf}`;
     const reason = `this stack was created as ${was}, which cannot change. Destroy it first.`;
     return [{ property: "", reason }];
   }
   if (copyOf === undefined || shared) return [];
-  return [{ property: "shared", reason: "must be true for a copy." }];
+  return [{ property: "shared", reason: "must be true for a temporary cluster." }];
 }
 
 /** Refuses a copy whose VMs or backups exist already: its claim would mark them as its own. */
@@ -54,7 +55,8 @@ export async function refuseCopyOverOldData(
   if (taken.length === 0) return;
   throw new ProviderError(
     "foreign",
-    `${host}: a copy takes over no data, but these exist already: ${taken.join(", ")}`,
+    `${host}: a temporary cluster takes over no data, ` +
+      `but these exist already: ${taken.join(", ")}`,
     "Give the VM or the cluster another name. If nobody needs the data, delete it on the host.",
   );
 }
@@ -63,8 +65,8 @@ function leftOver(urn: string, host: string): ProviderError {
   const { stack } = parseUrn(urn);
   return new ProviderError(
     "owned",
-    `${host} still has VMs or data of an earlier copy ${stack}; nothing was changed`,
-    "If nobody uses that copy, for example with another backend, erase it: " +
+    `${host} still has VMs or data of an earlier temporary cluster ${stack}; nothing was changed`,
+    "If nobody uses that cluster, for example with another backend, erase it: " +
       ownProjectCommand(`purge ${stack} --stack ${stack}`),
   );
 }
@@ -101,7 +103,7 @@ export function refuseCopyBlockingStack(
   if (unclaimed === undefined) return;
   throw new ProviderError(
     "owned",
-    `${host} has VMs of ${describeStack(unclaimed)}, but no claim of it; nothing was changed`,
+    `${host} has VMs of ${describeStack(unclaimed)}, but no tenancy of it; nothing was changed`,
     "Set shared: true for the hypervisor in the site of that stack, and run up there first.",
   );
 }

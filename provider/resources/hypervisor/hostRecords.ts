@@ -168,7 +168,7 @@ export function otherClaims(hostName: string, facts: HostFacts, urn: string): St
       if (record === undefined || claimed === undefined) {
         throw new ProviderError(
           "foreign",
-          `${hostName}: the claim of another stack cannot be read: ` +
+          `${hostName}: the tenancy of another stack cannot be read: ` +
             `/var/lib/pulumi-microvm/${key}.json`,
           "Run up in that stack with this version of pulumi-microvm. " +
             "Remove the file only if that stack will never be used again.",

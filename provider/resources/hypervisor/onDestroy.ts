@@ -96,7 +96,10 @@ export async function releaseOrEraseHost(
   if (erase === undefined && copyOf === undefined) return releaseHostClaim(context, host);
   const facts = await pool.get(host).read(context);
   if (facts.machineId !== recorded?.machineId || !hasHostClaim(context, facts)) {
-    log.warning(urn, `${host}: nothing was erased: its machine-id or its claim has changed`);
+    log.warning(
+      urn,
+      `${host}: nothing was erased: its machine-id or the stack's tenancy has changed`,
+    );
     return releaseHostClaim(context, host);
   }
   const claimed = erasureScopeOfTenancy(facts, urn);
@@ -104,7 +107,7 @@ export async function releaseOrEraseHost(
     const remedy = `Run: ${ownProjectCommand(`copy up HOLDER --stack ${copyOf}`)}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
     await eraseCopy(context, host, confirmed?.identities);
-    log.info(urn, `${host}: the copy was erased, with its retained volumes`);
+    log.info(urn, `${host}: the temporary cluster was erased, with its retained volumes`);
     return;
   }
   if (context.hasProgram === true || pool.configOf(host).retired) {

@@ -68,11 +68,12 @@ export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFact
 /** The stack of a claim for messages, with the holder and the expiry of a copy. */
 export function claimHolderText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
   if (lease === undefined) return describeStack(urn);
-  return `${describeStack(urn)} (a copy${lease === "" ? "" : `, ${lease}`})`;
+  return `${describeStack(urn)} (a temporary cluster${lease === "" ? "" : `, ${lease}`})`;
 }
 
 export const REMOVE_COPIES_REMEDY =
-  "To remove a copy, run copy down HOLDER in its own project, or copy sweep after its " + "expiry.";
+  "To remove a temporary cluster, run copy down HOLDER in its own project, " +
+  "or copy sweep after its expiry.";
 
 /**
  * Everything that this stack and another stack both use, one line each. Names of VMs are unique on

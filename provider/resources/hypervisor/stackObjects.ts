@@ -162,8 +162,8 @@ export function notACopyError(
 ): ProviderError {
   return new ProviderError(
     "foreign",
-    `${host} has objects of ${describeStack(urn)} that were not created as a copy; nothing was ` +
-      `changed: ${paths.join(", ")}`,
+    `${host} has objects of ${describeStack(urn)} that were not created as a temporary ` +
+      `cluster; nothing was changed: ${paths.join(", ")}`,
     "Give the site with `copies` another name. If nobody needs these objects, destroy their " +
       "stack, and delete what remains of them on the host.",
   );

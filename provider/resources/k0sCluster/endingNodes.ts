@@ -41,7 +41,7 @@ export function warnOfEndingNodes(
       const what = `${name}: ${edit} cuts ${namePinnedClaims(cutOff)} off from their data`;
       const remedy = hasNode
         ? `Keep hostName: ${node.name}. Or, after its new join, ${REATTACH_EACH_CLAIM}`
-        : "With role: controller+worker and the same host name, the claims have it again.";
+        : "With role: controller+worker and the same host name, the PVCs have it again.";
       context.log.warning(context.urn, withRemedyBelow(`${what}, which stays on its disk`, remedy));
     }
   });

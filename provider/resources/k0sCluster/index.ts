@@ -212,7 +212,7 @@ function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs 
   if (before?.retainVolumes !== true || wanted.retainVolumes === true) return;
   context.log.warning(
     context.urn,
-    `${wanted.name}: without cluster.retainVolumes, new volumes are erased with their claims. ` +
+    `${wanted.name}: without cluster.retainVolumes, new volumes are erased with their PVCs. ` +
       "The volumes that are retained or released stay so\n" +
       `  To undo that: ${DOCS}/volumes.md#stop-retaining-volumes`,
   );

@@ -129,9 +129,9 @@ type NodeData = Record<"claims" | "former" | "osds", string[]>;
 /** One warning for a node on a forgotten hypervisor, from which nothing can be copied. */
 function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
   const parts = [
-    ...(claims.length === 0 ? [] : [`the data of the claims ${list(claims)}`]),
+    ...(claims.length === 0 ? [] : [`the data of the PVCs ${list(claims)}`]),
     ...(former.length === 0 ? [] : [`the released volumes of ${list(former)}`]),
-    ...(osds.length === 0 ? [] : [`the copies of Ceph in ${list(osds)}`]),
+    ...(osds.length === 0 ? [] : [`the replicas of Ceph in ${list(osds)}`]),
   ];
   if (parts.length === 0) return [];
   return [
@@ -147,24 +147,24 @@ function describeLeave(
   const texts: string[] = [];
   if (former.length > 0) {
     texts.push(
-      `${name} leaves with the released volumes of the former claims ${list(former)}\n` +
+      `${name} leaves with the released volumes of the former PVCs ${list(former)}\n` +
         "  Before the up, copy the data that you need, and erase them: " +
         ownCommand(`purge ${former.join(" ")}`),
     );
   }
   if (claims.length > 0) {
     texts.push(
-      `${name} leaves with the local volumes of the claims ${list(claims)}: ` +
+      `${name} leaves with the local volumes of the PVCs ${list(claims)}: ` +
         "their pods cannot start on another node\n" +
         `  If you need their data, keep ${name} in the site. To take it to another host, set ` +
         `its hypervisor, and movedFrom: ${host}. See ${DOCS}/operations.md#move-a-vm\n` +
-        `  The claims have their data again if it joins with the host name ${hostName} and the ` +
+        `  The PVCs have their data again if it joins with the host name ${hostName} and the ` +
         `same volumes. After a join with another name, ${REATTACH_EACH_CLAIM}`,
     );
   }
   if (osds.length > 0) {
     texts.push(
-      `${name} leaves with OSDs of Ceph, which loses their copies: ${list(osds)}\n` +
+      `${name} leaves with OSDs of Ceph, which loses their replicas: ${list(osds)}\n` +
         `  Move their data before the up: ${DOCS}/operations.md#retire-a-hypervisor`,
     );
   }

@@ -88,7 +88,7 @@ async function checkChange(
   const storage = await readStorage(context, wanted.name);
   const edit = `the change of the mounts at ${list(remounted)}`;
   if (storage === undefined) {
-    const what = `${edit} cuts off any claim with data there. The claims were not read`;
+    const what = `${edit} cuts off any PVC with data there. The PVCs were not read`;
     return remounted.length === 0 ? [] : [{ what, remedy: MOUNTS_REMEDY }];
   }
   const { nodes, volumes } = storage;

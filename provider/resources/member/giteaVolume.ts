@@ -50,7 +50,7 @@ export async function findGiteaVolumeFault(
   if (claim === undefined) return undefined;
   if (claim.spec.volumeName === "") {
     const selected = claim.metadata.annotations[SELECTED_NODE] ?? node;
-    const why = `its claim waits for the node ${selected}`;
+    const why = `its PVC waits for the node ${selected}`;
     return selected === node ? undefined : { kind: "elsewhere", why, claim, volume: undefined };
   }
   const volume = await getPersistentVolume(objects, claim.spec.volumeName);

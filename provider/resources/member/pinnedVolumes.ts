@@ -10,7 +10,7 @@ import type { Context } from "../../lifecycle/resource";
 export const HOST_NAME_LABEL = "kubernetes.io/hostname";
 
 /** The way back to the data of a worker that has joined under a new host name. */
-export const REATTACH_EACH_CLAIM = `run for each claim: ${ownCommand("reattach NAMESPACE/CLAIM")}`;
+export const REATTACH_EACH_CLAIM = `run for each PVC: ${ownCommand("reattach NAMESPACE/PVC")}`;
 
 const directory = z.object({ path: z.string() }).optional();
 
@@ -43,7 +43,7 @@ export const pinnedVolumePath = ({ spec }: PinnedVolume): string | undefined =>
 
 /** `the claims shop/data and shop/logs` */
 export const namePinnedClaims = (volumes: readonly PinnedVolume[]): string =>
-  `the claims ${list(volumes.map(({ spec }) => pvcTitle(spec.claimRef)))}`;
+  `the PVCs ${list(volumes.map(({ spec }) => pvcTitle(spec.claimRef)))}`;
 
 /** Another node that fits can attach the volume of a driver, but lacks a local directory. */
 export const canVolumeMove = (volume: PinnedVolume, to: readonly KubeNode[]): boolean =>

@@ -39,7 +39,8 @@ const inTwoSteps = (what: string): string =>
 export const osdMoveError = (vm: string, evidence: string): ProviderError =>
   refusal(
     vm,
-    `${evidence}. Ceph would still count it on the old host, so two copies could share a machine`,
+    `${evidence}. Ceph would still count it on the old host, ` +
+      `so two replicas could share a machine`,
     `Add a worker on the new host, and retire this one: ${DOCS}/operations.md#retire-a-hypervisor`,
   );
 

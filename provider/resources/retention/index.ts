@@ -33,7 +33,7 @@ async function requireRetained(context: Context): Promise<Coverage> {
     if (!(error instanceof ApiFailure)) throw error;
     throw new ProviderError(
       "operation",
-      `${KEY}: the volumes of claims cannot be retained: ${error.message}`,
+      `${KEY}: the volumes of PVCs cannot be retained: ${error.message}`,
       `Remove the cause, and run up. To go on without this protection, remove ${KEY}.`,
     );
   }
@@ -98,7 +98,7 @@ export function withVolumeRetention<I extends object, S extends object>(
       const state = await resource.converge(context, ...rest);
       // The change is made, so it must be recorded. The next run finds what is left.
       await requireRetained(context).catch((error: unknown) => {
-        context.log.warning(context.urn, `New claims are not covered yet: ${errorText(error)}`);
+        context.log.warning(context.urn, `New PVCs are not covered yet: ${errorText(error)}`);
       });
       return state;
     },

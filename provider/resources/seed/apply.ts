@@ -395,7 +395,7 @@ async function warnOfAbsentDrivers(context: Context, wanted: Inputs): Promise<vo
   for (const { name, classes } of drivers.filter(({ plugins }) => plugins.length === 0)) {
     warnLines(
       context,
-      `${releaseName}: claims of ${list(classes)} get no volume: the CSI driver ${name} is missing`,
+      `${releaseName}: PVCs of ${list(classes)} get no volume: the CSI driver ${name} is missing`,
       "Unless Flux installs it later, enable a driver of this name in the chart ceph-csi-drivers.",
     );
   }

@@ -54,7 +54,7 @@ export async function releaseGiteaClaim(
 ): Promise<void> {
   const objects = apiFor(context);
   const name = pvcTitle(claim.metadata);
-  const waiting = `waiting for the claim ${name} and its pods to end`;
+  const waiting = `waiting for the PVC ${name} and its pods to end`;
   const remedy = "No volume is erased. Run up again to continue.";
   context.status(waiting);
   const { signal, deadline } = context;

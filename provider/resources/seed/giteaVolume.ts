@@ -100,7 +100,7 @@ export async function warnOfNewGiteaVolume(
   const fault = await findSeedVolumeFault(context, wanted, release);
   if (fault === undefined) {
     if ((nodePinnedInValues(release?.values) ?? node) === node) return;
-    warnLines(context, `${name} keeps its claim, so ${node} must be able to mount it: ${GUIDE}`);
+    warnLines(context, `${name} keeps its PVC, so ${node} must be able to mount it: ${GUIDE}`);
     return;
   }
   if (await mustGiteaAwaitNode(context, wanted, fault)) return;
@@ -126,7 +126,7 @@ export async function giveUpUnusableGiteaVolume(
 ): Promise<void> {
   const fault = await findSeedVolumeFault(context, wanted, release);
   if (fault === undefined || fault.kind === "in doubt") return;
-  context.log.info(context.urn, `${wanted.releaseName}: replacing its claim: ${fault.why}`);
+  context.log.info(context.urn, `${wanted.releaseName}: replacing its PVC: ${fault.why}`);
   const workloads = await workloadsOfRelease(release, wanted);
   try {
     await withKubeErrors(wanted.releaseName, wanted.cluster, () =>

@@ -56,7 +56,7 @@ function warnOfAbsence(context: Context, wanted: Inputs, isOfFlux: boolean): voi
     isOfFlux
       ? "Flux installs it again if the tree has its HelmRelease. Check flux get all -A."
       : "up installs it again if the site has its seed.",
-    "Volume claims that were deleted with it come back empty.",
+    "PVCs that were deleted with it come back empty.",
   );
 }
 

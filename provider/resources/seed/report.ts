@@ -111,7 +111,7 @@ function warnOfDeletedClaims(
 ): void {
   const { removed } = diffHelmManifests(before.filter(isVolumeClaim), after.filter(isVolumeClaim));
   if (removed.length === 0) return;
-  const what = `${releaseName}: the upgrade deletes claims with their data`;
+  const what = `${releaseName}: the upgrade deletes PVCs with their data`;
   const remedy = "To keep one, annotate it with helm.sh/resource-policy=keep before the up.";
   warnLines(context, what, ...removed, remedy);
 }

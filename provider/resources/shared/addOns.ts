@@ -47,7 +47,7 @@ export function warnOfAddOnDamage(
   say(
     [...are(missing, "missing"), ...are(stopped, "scaled to 0")],
     ...remedy,
-    ...ofClaims(missing, "comes back empty. If its volume was retained, bind a claim to it first."),
+    ...ofClaims(missing, "comes back empty. If its volume was retained, bind a PVC to it first."),
     ...missing
       .filter(({ kind }) => WITH_POOLS.includes(kind))
       .map((one) => `${kubeTitle(one)} may come back without its data.`),

@@ -115,7 +115,7 @@ function sayWhatIsLeft(context: Context, there: Inputs, before: HostFacts, after
     context.log.warning(context.urn, `${what} was not changed: ${why}`);
   } else if (onDelete === "retain" && context.hasProgram === false) {
     // `Hypervisor` leaves later in a destroy, and only its inputs say whether it erases.
-    const unless = "unless the stack has onDestroy: erase or is a copy";
+    const unless = "unless the stack has onDestroy: erase or is a temporary cluster";
     context.log.info(context.urn, `${what} stays (onDelete: retain), ${unless}`);
   } else {
     context.log.info(context.urn, `${what} was ${FATE[onDelete]} (onDelete: ${onDelete})`);

@@ -12,7 +12,7 @@
 
 require_right_guest() {
   [ -x "$p_toplevel/bin/switch-to-configuration" ] ||
-    fail operation "the guest does not see $p_toplevel: its store is not the hypervisor's"
+    fail operation "the guest does not see $p_toplevel: its Nix store is not the hypervisor's"
   [ "$(cat "$p_toplevel/etc/hostname")" = "$(cat /etc/hostname)" ] ||
     fail operation \
       "the guest is $(cat /etc/hostname), the system is for $(cat "$p_toplevel/etc/hostname")"

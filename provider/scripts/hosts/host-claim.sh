@@ -13,7 +13,7 @@ claim_host() {
   require_our_claim "$p_outdated"
   if is_done; then return 0; fi
   [ "$(claims_digest)" = "$p_seen" ] || fail stale \
-    "another stack changed its claim on this host while this stack decided on its own" \
+    "another stack changed its tenancy on this host while this stack decided on its own" \
     "Run up again."
   journal "claiming this host"
   mkdir -p "$STATE/hosts"

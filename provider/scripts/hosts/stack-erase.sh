@@ -32,9 +32,9 @@ require_copy() {
   # Another run has erased it, so its names may be in use again.
   [ -n "$(own "$STATE"/*/*.json)" ] || { p_vms='' p_clusters=''; return 0; }
   grep -Fqs '"copy":{' "$STATE/hosts/$p_claim.json" ||
-    fail foreign "the claim of the stack does not say that it is a copy; nothing was erased"
+    fail foreign "the stack's tenancy is not that of a temporary cluster; nothing was erased"
   [ -z "$(own "$STATE"/vms/*.json)" ] ||
-    fail stale "a VM of the copy was created meanwhile; nothing was erased" "Try again."
+    fail stale "a VM of the stack was created meanwhile; nothing was erased" "Try again."
 }
 
 # Keeps a new `up` away from the data. It claims the host before it uses anything here, so either

@@ -21,8 +21,8 @@ judge_cluster_backup() {
   jq --compact-output --arg schedule "$1" --arg failure "$2" "$TIMES"'
     ({hourly: 3, weekly: 174}[$schedule] // 30) as $hours
     | if $failure != "" then $failure
-      elif . == null then "the store has none"
-      elif .time | is_older($hours) then "the newest in the store is of \(.time | shown)"
+      elif . == null then "the bucket has none"
+      elif .time | is_older($hours) then "the newest in the bucket is of \(.time | shown)"
       else empty end
     | {kind: "cluster", cause: .}'
 }
@@ -118,8 +118,8 @@ CLAIM_FAULTS='
       elif ($past | last.result // "complete") != "complete" then
         "its last backup could not read all files"
       elif $newest != null then
-        select($newest | is_older($hours)) | "the newest in the store is of \($newest | shown)"
-      elif .own != [] or .is_due then "the store has none"
+        select($newest | is_older($hours)) | "the newest in the bucket is of \($newest | shown)"
+      elif .own != [] or .is_due then "the bucket has none"
       else empty end
     | {kind: "claim", cause: .};
   def faults($hours):

@@ -27,7 +27,7 @@ export function testChoiceOfSnapshot() {
     await space.replaceClaim("data", { db: "empty" });
     await space.backUp();
     const { findings } = await space.status();
-    expect(findings).toMatch(/lost-twice\/data: last backed up[^]*claims restore lost-twice\/data/);
+    expect(findings).toMatch(/lost-twice\/data: last backed up[^]*pvc restore lost-twice\/data/);
     const plan = await expectClaims("restore lost-twice/data", 2);
     expect(plan).toMatch(/6 bytes.*\n> .* 1 bytes {2}complete \(other volume\)\n.*5 bytes/);
 
@@ -93,7 +93,7 @@ export function testChoiceOfSnapshot() {
       expect(await expectClaims("list two-writers/data")).toMatch(
         /6 bytes {2}complete\n.*7 bytes {2}complete\n(.*\(second writer\)\n){2}$/,
       );
-      expect((await space.status()).findings).toMatch(/^A second cluster[^]*claims accept/);
+      expect((await space.status()).findings).toMatch(/^A second cluster[^]*pvc accept/);
       await expectClaims("accept two-writers/data");
       expect((await space.status()).findings).toBe("");
       await space.lose("data");

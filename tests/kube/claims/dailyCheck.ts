@@ -183,14 +183,14 @@ export function testDailyCheck() {
   test("the backup of an earlier cluster does not count, and is never pruned", async () => {
     const restic = `restic -r ${shop.repository}.cluster`;
     await shop.sh(`echo old | ${restic} backup --stdin --host=earlier`);
-    await expectAlarm(/cluster.*the store has none[^]*A second cluster sends/);
+    await expectAlarm(/cluster.*the bucket has none[^]*A second cluster sends/);
 
     const own = await onController("cluster_identity");
     await shop.sh(`for hour in 1 2 3 4 5 6 7 8; do
       echo $hour | ${restic} backup --stdin --host=${own} --time="2020-01-01 0$hour:00:00"
     done
     echo ahead | ${restic} backup --stdin --host=${own} --time="2099-01-01 00:00:00"`);
-    await expectAlarm(/cluster.*the newest in the store is of 2020-01-01 08:00 UTC/);
+    await expectAlarm(/cluster.*the newest in the bucket is of 2020-01-01 08:00 UTC/);
     await onController("upload_backup 600");
     const kept = await shop.sh(`${restic} snapshots --compact`);
     expect(kept).toContain("earlier");
@@ -247,7 +247,7 @@ export function testDailyCheck() {
     done`);
     await setSettings({ claimHours: "0" });
     const text = await expectAlarm(
-      /checked\/data.*the newest in the store[^]*checked\/newer.*has none/,
+      /checked\/data.*the newest in the bucket[^]*checked\/newer.*has none/,
     );
     expect(text).toMatch(/unlisted\/data.*\n.*backup setup -n unlisted\n.*k8up.io\/backup/);
     expect(text).not.toMatch(/unlisted\/gitea|checked\/cache/);
@@ -259,7 +259,7 @@ export function testDailyCheck() {
   test("wrong keys of the store are named once", async () => {
     await applyCronJob(1, 5);
     await setCredentials({ AWS_SECRET_ACCESS_KEY: "wrong" });
-    await expectAlarm(/cannot open the store.*signature/);
+    await expectAlarm(/cannot open the bucket.*signature/);
     await setCredentials();
     await applyCronJob(1);
   });
@@ -270,7 +270,9 @@ export function testDailyCheck() {
     const { port } = z.object({ port: z.number() }).parse(monitor.address());
     await applyCronJob(1, 1);
     await setSettings({ repository: `rest:http://127.0.0.1:${port}/silent` });
-    expect(await expectClaims("check", 5)).toContain("open the store: the store does not answer\n");
+    expect(await expectClaims("check", 5)).toContain(
+      "open the bucket: the store does not answer\n",
+    );
     await setSettings(data);
     await applyCronJob(1);
   });
@@ -336,7 +338,7 @@ export function testDailyCheck() {
     await backups.storage.delete(pvcApiPath(shop.claim("new")));
     await shop.awaitNoClaim("new");
     await backups.storage.apply(claimOf(shop.claim("new"), claimSpec("1Mi", "missing")));
-    await expectAlarm(/claims restore checked\/data[^]*checked\/new has backups, but no volume/);
+    await expectAlarm(/pvc restore checked\/data[^]*checked\/new has backups, but no volume/);
     expect((await shop.status()).findings).toContain("checked/new has backups, but no volume");
   });
 
@@ -344,7 +346,7 @@ export function testDailyCheck() {
     await expectClaims("accept checked/data");
     await setSettings({ claimHours: "0" });
     // A backup in the second of the acceptance counts as declined.
-    await expectAlarm(/checked\/data has no fresh backup: the store has none/);
+    await expectAlarm(/checked\/data has no fresh backup: the bucket has none/);
     await shop.backUpAsOldCluster("data");
     await expectAlarm(/checked\/data has no fresh[^]*another volume as checked\/data/);
     await expectClaims("accept checked/data");

@@ -17,7 +17,7 @@ const countBackups = async (space: BackupNamespace): Promise<number> =>
 
 /** Runs the command `claims VERB` that the text offers. */
 function paste(text: string, verb: string, more = ""): Promise<string> {
-  const [, words = ""] = new RegExp(`pulumi-microvm claims (${verb} .*)`).exec(text) ?? [];
+  const [, words = ""] = new RegExp(`pulumi-microvm pvc (${verb} .*)`).exec(text) ?? [];
   return expectClaims(words + more);
 }
 

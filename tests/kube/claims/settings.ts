@@ -68,7 +68,7 @@ export function testPodSettings() {
 
     await space.lose("data");
     await space.write("data", { file: "lost" });
-    expect(await space.restore("data", 1)).toMatch(/exceeded quota[^]*needs a second claim/);
+    expect(await space.restore("data", 1)).toMatch(/exceeded quota[^]*needs a second PVC/);
     await allowClaims("2");
     await space.restore("data");
     expect(await space.read("data")).toEqual(FILES);

@@ -159,7 +159,7 @@ soakDescribe("two clusters", () => {
 
   test("leave no copy for a third holder, who learns holders and expiry", async () => {
     const text = await failing(copy("up", "pr-19"));
-    expect(text).toContain("no copy of dev is free");
+    expect(text).toContain("no temporary cluster of dev is free");
     expect(text).toContain(`${first.stack}: held by pr-17 until ${first.expires}`);
     expect(text).toContain(`' until ${second.expires}`);
   });
@@ -268,7 +268,9 @@ describe("a copy of one VM", () => {
     project.setSite("dev", { ...SMALL, "hypervisors.hv2.maintenance": true });
     expect(await ok(copy("down", "a"))).toMatch(/skipped hv2[^]*dev-1 of a was removed/);
     project.setSite("dev", SMALL);
-    expect(await ok(copy("up", "a"))).toContain("dev-1: erasing what an earlier copy has left");
+    expect(await ok(copy("up", "a"))).toContain(
+      "dev-1: erasing what an earlier temporary cluster has left",
+    );
     await ok(copy("down", "a"));
   });
 
@@ -295,7 +297,7 @@ describe("a copy of one VM", () => {
   soakTest("is not what a tag makes of a lasting stack", async () => {
     await expire("dev-3", "a");
     const text = await failing(copy("sweep"));
-    expect(text).toContain("hv1 has objects of dev-3 that were not created as a copy");
+    expect(text).toContain("hv1 has objects of dev-3 that were not created as a temporary cluster");
     await follow(text);
     await expectLastingUnchanged();
   });
@@ -319,8 +321,8 @@ describe("the lease", () => {
     const won = ended.flatMap((one) => (one.code === 0 ? entry.parse(JSON.parse(one.stdout)) : []));
     const lost = ended
       .filter(({ code }) => code !== 0)
-      .map(({ text }) => /another command|no copy of dev/.exec(text)?.[0] ?? text);
-    expect(lost.sort()).toEqual(["another command", "no copy of dev"]);
+      .map(({ text }) => /another command|no temporary cluster of dev/.exec(text)?.[0] ?? text);
+    expect(lost.sort()).toEqual(["another command", "no temporary cluster of dev"]);
     expect(won.map(({ stack }) => stack).sort()).toEqual(["dev-1", "dev-2"]);
     expect(await holders()).toEqual(Object.fromEntries(won.map((one) => [one.stack, one.holder])));
     await Promise.all(["a", "b", "c"].map((one) => ok(copy("down", one))));

@@ -214,7 +214,7 @@ soakDescribe("the workflows", () => {
       `dev-1 of ci-pr-${pullRequest} was removed`,
     ]);
     expect(await repository.ends(first, "cancelled")).not.toContain("copy comment");
-    expect((await comments()).at(-1)).toMatch(/Tests in a copy .*: passed/);
+    expect((await comments()).at(-1)).toMatch(/Tests in a temporary cluster .*: passed/);
     expect(await leftOn("hv1")).toBe("");
     expect(await stackNames()).toEqual(["dev", "prod"]);
   });

@@ -67,7 +67,7 @@ soakDescribe("a cut link", () => {
     expect(text).toMatch(/cancelled before its end\n.*recover/);
     expect(text).not.toContain("Repair the objects");
     expect(stdout).toMatch(/shop\/notes +is not restored: a directory without a volume/);
-    const [directories = ""] = /^These directories[^]*?--claim .*\n/m.exec(stdout) ?? [];
+    const [directories = ""] = /^These directories[^]*?--pvc .*\n/m.exec(stdout) ?? [];
     expectScreen("docs/recovery.md", "recover-directory", directories);
     const status = (await program("status")).stdout;
     expect(status.match(/pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
@@ -80,12 +80,12 @@ soakDescribe("a cut link", () => {
       stdout: expect.stringMatching(/has ended. The site has/),
     });
     expect(stdout).not.toContain("shop/restore-");
-    const [remedy = "", volume = ""] = /reattach (\S+) --claim shop\/notes/.exec(stdout) ?? [];
+    const [remedy = "", volume = ""] = /reattach (\S+) --pvc shop\/notes/.exec(stdout) ?? [];
     expect((await program("status")).stdout).toMatch(RegExp(`kw1: \\S+${volume}, .*last write`));
     await ok(program(...remedy.split(" "), "--yes"));
     expect(await inNotes("cat /data/text")).toBe("only copy");
     expect(await callApp(`${SHOP}/add/figs`)).toBe("apples figs");
-    await ok(program("claims", "backup"));
+    await ok(program("pvc", "backup"));
   });
 
   test("purge erases a directory without a volume", async () => {
@@ -118,7 +118,7 @@ soakDescribe("a cut link", () => {
   });
 
   test("the daily check and status report the second writer", async () => {
-    const check = await program("claims", "check");
+    const check = await program("pvc", "check");
     const status = await program("status");
     for (const { code, text } of [check, status]) {
       expect(text).toContain("A second cluster backs up another volume as shop/data:");

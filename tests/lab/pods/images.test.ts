@@ -137,7 +137,9 @@ soakDescribe("the images of a copy", () => {
   });
 
   test("a holder without a copy is refused", async () => {
-    expect(await failing(inProject(...LOAD, "pr-18", "-"))).toContain("pr-18 has no copy");
+    expect(await failing(inProject(...LOAD, "pr-18", "-"))).toContain(
+      "pr-18 has no temporary cluster",
+    );
   });
 
   test("the plan names a new mirror, and the worker then pulls through it", async () => {

@@ -71,8 +71,8 @@ soakDescribe("two losses", () => {
 
   /** The wiki gets a volume that no backup knows, and a row that only that volume has. */
   async function restoreAndWrite(row: string) {
-    const ids = (await resultOf("claims", "list", "home/wiki")).match(/\b[\da-f]{8}\b/g) ?? [];
-    await ok(program("claims", "restore", "home/wiki", "--snapshot", ids.at(-1) ?? "", "--yes"));
+    const ids = (await resultOf("pvc", "list", "home/wiki")).match(/\b[\da-f]{8}\b/g) ?? [];
+    await ok(program("pvc", "restore", "home/wiki", "--snapshot", ids.at(-1) ?? "", "--yes"));
     await addRow(row);
   }
 

@@ -223,7 +223,7 @@ describe("destroy", () => {
   const REFUSED: Record<string, () => unknown> = {
     "the stack lab protects": () => (protect = true),
     "is not in its state": () => stack.state.clear(),
-    "its claim has changed": () => fs.rmSync(box.path("state/hosts/host.json")),
+    "the stack's tenancy has changed": () => fs.rmSync(box.path("state/hosts/host.json")),
     "another run": () => mockRequireSameState.mockRejectedValueOnce(new Error("another run")),
     "did not finish": () => engineDoes(destroyStack, 1),
     "is in use by this stack": () => engineDoes(() => operator.up({ vm: null })),

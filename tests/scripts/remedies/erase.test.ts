@@ -157,7 +157,9 @@ describe("a copy", () => {
   guardTest("is removed without its state, and no other stack is", async () => {
     await newStack("dev-2")[1].up(site());
     for (const path of ["microvms/dev-2-a/other.img", "state/backups/dev-2/one"]) put(path);
-    await expect(removeCopy({ ...NAME, stack: "lab" })).rejects.toThrow("not created as a copy");
+    await expect(removeCopy({ ...NAME, stack: "lab" })).rejects.toThrow(
+      "not created as a temporary cluster",
+    );
     expect(await removeCopy({ ...NAME, project: "mode" })).toEqual([]);
     expect(await removeCopy()).toMatchObject([{ host: "hv1", isCopy: true }]);
     expect(files()).toEqual(before);
@@ -171,7 +173,7 @@ describe("a copy", () => {
       purgeSiteCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
     await followRemedy(holder, {
       refused: site(),
-      says: ["of an earlier copy", "pulumi-microvm purge dev-2 --stack dev-2"],
+      says: ["of an earlier temporary cluster", "pulumi-microvm purge dev-2 --stack dev-2"],
       steps: [() => withHosts(purge), site()],
     });
     expect(has("microvms/dev-2-a/etc/secret")).toBe(false);
@@ -180,8 +182,8 @@ describe("a copy", () => {
   });
 
   guardTest("takes over no directory, no backup and no lasting stack", async () => {
-    await expect(operator.up(site())).rejects.toThrow("was created as a lasting stack");
-    expect(await newStack("lab")[1].refusal(site())).toMatch("not created as a copy");
+    await expect(operator.up(site())).rejects.toThrow("was created as a permanent stack");
+    expect(await newStack("lab")[1].refusal(site())).toMatch("not created as a temporary cluster");
     const paths = ["microvms/dev-2-a/etc", "state/backups/dev-2/one"];
     paths.forEach(put);
     await followRemedy(newStack("dev-2")[1], {
@@ -215,7 +217,10 @@ describe("a copy", () => {
     await operator.up(wanting(10));
     await followRemedy(operator, {
       refused: wanting(11),
-      says: [`dev-2 of project model (a copy, ${lease.replace("\t", " ")})`, "copy down HOLDER"],
+      says: [
+        `dev-2 of project model (a temporary cluster, ${lease.replace("\t", " ")})`,
+        "copy down HOLDER",
+      ],
       steps: [removeCopy, wanting(11)],
     });
   });

@@ -129,7 +129,7 @@ test("claims check", async () => {
   jest
     .mocked(runDailyCheck)
     .mockResolvedValue({ time: "2026-12-18T02:15:00Z", faults, isUrlCalled: false });
-  const findings = [{ what: containing("no answer"), remedy: containing("claims check") }];
+  const findings = [{ what: containing("no answer"), remedy: containing("pvc check") }];
   expect(await runWithJson("claims", "check")).toEqual({
     code: 5,
     json: { findings, isUrlCalled: false, isCallConfirmed: false },

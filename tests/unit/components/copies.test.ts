@@ -58,9 +58,9 @@ test("a stack with a configured site can be a copy", async () => {
 });
 
 test.each([
-  ["dev", /dev.yaml:3:3 copies: only the copies of this site can be deployed/],
-  ["dev-4", /dev.yaml:3:10 copies.count: is 3, so there is no copy dev-4/],
-  ["dev-999999", /there is no copy dev-999999/],
+  ["dev", /dev.yaml:3:3 copies: this site deploys only temporary clusters/],
+  ["dev-4", /dev.yaml:3:10 copies.count: is 3, so there is no temporary cluster dev-4/],
+  ["dev-999999", /there is no temporary cluster dev-999999/],
   ["dev-0", /has no site file/],
   ["dev-02", /has no site file/],
 ])("the program refuses the stack %s", async (stack, message) => {
@@ -75,7 +75,7 @@ test("a site without copies gives no numbered stacks", async () => {
 test("a stack with its own file stays a lasting one, and the copies are refused", async () => {
   write("dev-2", LASTING);
   expect(await modelOf("dev-2")).toMatchObject({ onDestroy: "keep", vms: [{ name: "kc1" }] });
-  expect(await validated("dev")).toMatch(/^failed: .* dev-2 cannot be a copy/);
+  expect(await validated("dev")).toMatch(/^failed: .* dev-2 cannot be a temporary cluster/);
 });
 
 test.each(["kw2", "dev-4-kw2"])("commands find %s after count was lowered", async (name) => {
@@ -86,7 +86,7 @@ test.each(["kw2", "dev-4-kw2"])("commands find %s after count was lowered", asyn
 
 test("validate needs no stack for a site with copies", async () => {
   rmSync(place("config"));
-  expect(await validated("dev")).toContain("3 VMs in each of 3 copies: no errors");
+  expect(await validated("dev")).toContain("3 VMs in each of 3 temporary clusters: no errors");
 });
 
 const OTHER = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFVddpft3uvfFTe1YbhbebgnsAlax57h0p0jKK4+1kZ/";
@@ -100,8 +100,14 @@ const withPool = (POOL: string): Edits =>
 
 test.each<[Edits, RegExp]>([
   [prod("192.0.2.21"), /no errors/],
-  [prod("192.0.2.125"), /^failed: .* copy 3 gets the address 192.0.2.125, which .*prod.yaml has/],
-  [prod("192.0.2.125", { "hypervisors.hv1.ssh.hostKey": OTHER }), /warning: .* copy 3 gets/],
+  [
+    prod("192.0.2.125"),
+    /^failed: .* temporary cluster 3 gets the address 192.0.2.125, which .*prod.yaml has/,
+  ],
+  [
+    prod("192.0.2.125", { "hypervisors.hv1.ssh.hostKey": OTHER }),
+    /warning: .* temporary cluster 3 gets/,
+  ],
   [prod("192.0.2.21", { "hypervisors.hv1.shared": false }), /^failed: .* does not share hv1/],
   [prod("192.0.2.21", { cluster: { name: "test-2", k0sVersion: "1.36" } }), /cluster name test-2/],
   [prod("192.0.2.21", { "network.nameservers": ["192.0.2.111"] }), /^failed: .* 192.0.2.111/],
@@ -109,7 +115,7 @@ test.each<[Edits, RegExp]>([
   [withPool("192.0.2.116-192.0.2.120"), /^failed: .* 192.0.2.120/],
   [withPool("192.0.2.0/24"), /^(?!.*prod.yaml)[^]*no errors/],
   [prod("none"), /warning: .*prod.yaml has errors/],
-  [{}, /^failed: .* copy 1 gets the address 192.0.2.101/],
+  [{}, /^failed: .* temporary cluster 1 gets the address 192.0.2.101/],
 ])("validate compares the copies with the site %j", async (edits, expected) => {
   write("prod", edits);
   expect(await validated("dev")).toMatch(expected);
@@ -117,17 +123,23 @@ test.each<[Edits, RegExp]>([
 
 test("a conflict stops the copy, and not the lasting stack", async () => {
   write("prod", prod("192.0.2.110"));
-  await expect(modelOf("dev-2")).rejects.toThrow("copy 2 gets the address 192.0.2.110");
+  await expect(modelOf("dev-2")).rejects.toThrow(
+    "temporary cluster 2 gets the address 192.0.2.110",
+  );
   expect((await modelOf("prod")).vms).toHaveLength(1);
-  expect(await validated("prod")).toMatch(/warning: .* copy 2 gets the address 192.0.2.110/);
+  expect(await validated("prod")).toMatch(
+    /warning: .* temporary cluster 2 gets the address 192.0.2.110/,
+  );
 });
 
 test("a deployed stack stays a lasting one, or a copy", async () => {
   const type = "microvm:index:Hypervisor";
   const [lasting, copy] = [{}, { copyOf: "dev" }].map((outputs) => [{ type, outputs }]);
-  await expect(modelOf("dev-2", {}, lasting)).rejects.toThrow("deployed as a lasting stack");
+  await expect(modelOf("dev-2", {}, lasting)).rejects.toThrow("deployed as a permanent stack");
   expect((await modelOf("dev-2", {}, copy)).onDestroy).toBe("erase");
   write("dev-2", LASTING);
-  await expect(modelOf("dev-2", {}, copy)).rejects.toThrow("deployed as a copy of dev");
+  await expect(modelOf("dev-2", {}, copy)).rejects.toThrow(
+    "deployed as a temporary cluster of dev",
+  );
   expect((await modelOf("dev-2", {}, lasting)).onDestroy).toBe("keep");
 });

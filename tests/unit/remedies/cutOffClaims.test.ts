@@ -43,7 +43,7 @@ async function plan(site: Site): Promise<string> {
   warnings.length = 0;
   const refusal = await operator.preview(site).then(() => [], String);
   return warnings
-    .filter((text) => text.includes("claim"))
+    .filter((text) => text.includes("PVC"))
     .concat(refusal)
     .join("\n");
 }
@@ -51,12 +51,12 @@ async function plan(site: Site): Promise<string> {
 test("each step to a new host name names the claim, and the old name ends that", async () => {
   await deploy();
   expect(await plan(AS_ATTIC)).toMatch(
-    /attic cuts the claims shop\/data off[^]*hostName: kw2.*reattach[^]*Remove the role/,
+    /attic cuts the PVCs shop\/data off[^]*hostName: kw2.*reattach[^]*Remove the role/,
   );
-  expect(await plan(WITHOUT_ROLE)).toMatch(/claims shop\/data:[^]*host name kw2.*reattach/);
+  expect(await plan(WITHOUT_ROLE)).toMatch(/PVCs shop\/data:[^]*host name kw2.*reattach/);
   await operator.up(WITHOUT_ROLE);
   expect(await plan(AS_ATTIC)).toMatch(
-    /claims shop\/data stay cut off .* is on its disk\n.*set hostName: kw2\..*reattach/,
+    /PVCs shop\/data stay cut off .* is on its disk\n.*set hostName: kw2\..*reattach/,
   );
   expect(await plan(SITE)).toBe("");
   await followProcedure(operator, [SITE]);
@@ -105,7 +105,7 @@ test("a label that a volume requires is named, also if another node has it", asy
   const onKw1 = { "vms.kw1.labels": { disk: "ssd" } };
   await deploy({ ...onKw1, "vms.kw2.labels": { disk: "ssd" } });
   addClaim("fast", "kw2", "disk", "ssd");
-  expect(await plan({ ...SITE, ...onKw1 })).toMatch(/claims shop\/fast off.*\n.*label disk: ssd/);
+  expect(await plan({ ...SITE, ...onKw1 })).toMatch(/PVCs shop\/fast off.*\n.*label disk: ssd/);
 });
 
 test("a state without mounts has no diff, and shows a new disk", async () => {
@@ -113,7 +113,7 @@ test("a state without mounts has no diff, and shows a new disk", async () => {
   delete operator.stack.state.get("K0sNode kw2")?.inputs["mounts"];
   await operator.expectEmptyPreview(SITE);
   expect(await plan({ ...SITE, "vms.kw2.restart": "1" })).toBe("");
-  expect(await plan({ ...SITE, ...OWN_DISK })).toContain("claims shop/data off");
+  expect(await plan({ ...SITE, ...OWN_DISK })).toContain("PVCs shop/data off");
 });
 
 test("other mounts in a stopped cluster say that the claims were not read", async () => {

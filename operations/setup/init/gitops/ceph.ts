@@ -103,9 +103,9 @@ export function describeCephLayout(ceph: Ceph): string[] {
   }
   const replicas = cephReplicaCount(ceph);
   const safety = [
-    "1 copy and 1 monitor: the data is lost with that disk",
-    "2 copies and 1 monitor: Ceph stops while the host of the monitor is down",
-    "3 copies and 3 monitors",
+    "1 replica and 1 monitor: the data is lost with that disk",
+    "2 replicas and 1 monitor: Ceph stops while the host of the monitor is down",
+    "3 replicas and 3 monitors",
   ];
   return [
     `Ceph: ${safety[replicas - 1] ?? ""}`,

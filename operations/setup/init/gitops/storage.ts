@@ -9,7 +9,7 @@ import { chooseCephLayout, hasVolume, cephReplicaCount } from "./ceph";
 import type { Ceph } from "./ceph";
 
 const ONE_COPY =
-  "it could keep only one copy here, which is no safer. For Ceph all the same, pass --storage ceph";
+  "it could keep only one replica here, which is no safer. To get Ceph anyway, pass --storage ceph";
 
 /** Chooses the layout of Ceph. One without workers means local volumes only. */
 export async function chooseStorage(
@@ -33,7 +33,7 @@ export async function chooseStorage(
   if (copies === 1) return without(...ceph.reasons, ONE_COPY);
   if (yes === true || !process.stdin.isTTY) return ceph;
   const question =
-    `Add Ceph, which keeps ${copies} copies of a volume on different hosts? ` +
+    `Add Ceph, which keeps ${copies} replicas of a volume on different hosts? ` +
     "Without it, each volume is on the disk of one worker.";
   return (await askYesNo(question, "Pass --storage local or --storage ceph.", true)) ? ceph : local;
 }

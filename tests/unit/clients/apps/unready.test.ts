@@ -88,7 +88,7 @@ test("a pod that waits for its claim has the error of the provisioner", async ()
     [PODS]: [pod("web", unscheduled, { volumes })],
     "/api/v1/events": [failure("blog"), failure("shop")],
   });
-  expect(found?.cause).toMatch(/: claim data: ProvisioningFailed: no image in shop$/);
+  expect(found?.cause).toMatch(/: PVC data: ProvisioningFailed: no image in shop$/);
 });
 
 test("a workload without a pod has its own cause", async () => {

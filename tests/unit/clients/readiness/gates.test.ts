@@ -222,7 +222,7 @@ describe("a wait for gates", () => {
     });
     const gates = [workloadGate({ kind: "Deployment", ...metadata, path })];
     const error = awaitGates(contextOf("urn"), { objects: () => objects }, { ...waiting(), gates });
-    await expect(error).rejects.toThrow(/\n {2}volume claim gitea\/data: Bound to pvc-1$/);
+    await expect(error).rejects.toThrow(/\n {2}PVC gitea\/data: Bound to pvc-1$/);
   });
 
   test("goes on while the API does not answer", async () => {

@@ -256,7 +256,7 @@ describe("the volume of a deleted claim", () => {
     ["Retain", {}, "released", /^$/],
     ["Delete", KEY, "released", /^$/],
     ["Delete", { isPushed: false }, "lost", /retainVolumes: true, and run up before the merge/],
-    ["Delete", { ...KEY, isPushed: false }, "lost", /claims, run up before the merge/],
+    ["Delete", { ...KEY, isPushed: false }, "lost", /PVCs, run up before the merge/],
     ["Retain", { isPushed: false }, "released", /^$/],
   ])("with the policy %s and %j is %s", async (policy, delivery = {}, fate, advice) => {
     const cluster = [bound, volumeWith(policy)];

@@ -121,7 +121,7 @@ describe("a PVC", () => {
   };
 
   test.each([
-    ["has another volume[^]*pvc-1 is deleted[^]*claims restore shop/data", () => replace()],
+    ["has another volume[^]*pvc-1 is deleted[^]*pvc restore shop/data", () => replace()],
     ["has another volume[^]*exists[^]*reattach pvc-1", () => replace(volumeNamed("pvc-1"))],
     ["has no volume any more", () => site.list(CLAIMS)],
     ["has another volume", () => site.list(VOLUMES, volumeNamed("pvc-1", "of the same name"))],

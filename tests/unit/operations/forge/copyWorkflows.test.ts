@@ -117,7 +117,7 @@ test("the copy is always removed, and one comment beside the preview reports it"
   for (const [failing, text] of [
     ["copy up", /dev`: not run\n\n- Create.*failed.*\n- Remove.*passed/],
     ["kubectl wait", /dev`: \*\*failed.*\n\n- Create.*passed\n- Remove.*passed/],
-    ["copy down", /Create.*not run\n- Remove.*failed.*\n\nThe copy may still be/],
+    ["copy down", /Create.*not run\n- Remove.*failed.*\n\nThe temporary cluster may still be/],
     ["nothing", /dev`: passed\n\n.*passed\n.*passed\n\nCommit `abc1234`/],
   ] as const) {
     const { result, calls } = await job("copy.yml", failing);

@@ -226,8 +226,8 @@ function textOf(changes: Partial<ClaimFacts>) {
 
 test("a late repeat names the directory that it no longer adopts, and no backup", () => {
   const text = textOf({ ...open("outdated", ADOPT), ...volume("present", 5), ...onDisk(1) });
-  expect(text).toContain("reattach pvc-1 --claim shop/db");
-  expect(text).not.toContain("claims restore");
+  expect(text).toContain("reattach pvc-1 --pvc shop/db");
+  expect(text).not.toContain("pvc restore");
 });
 
 test("a claim starts empty only if each disk was read, and has nothing of it", () => {

@@ -21,8 +21,8 @@ test("each backup that fails or must wait is named, and holds up no other", asyn
   const missing = await makeFinalBackups(context, { note }, ["shop/db"]);
   expect(missing.map(({ what, remedy }) => `${what} ${remedy}`)).toEqual([
     expect.stringContaining("the recovered cluster has failed"),
-    expect.stringMatching(/has failed.*claims backup blog/),
-    expect.stringMatching(/no new backup.*claims backup shop/),
+    expect.stringMatching(/has failed.*pvc backup blog/),
+    expect.stringMatching(/no new backup.*pvc backup shop/),
   ]);
   expect(backUpClaimsAndReport).toHaveBeenCalledTimes(2);
   expect(note).toHaveBeenCalledWith("error: no space left");

@@ -61,7 +61,7 @@ test("the ending has the pod of the plan, and the PVC that the chart has made", 
   expect(finding?.what).toContain("used by the pod wiki/docs-8c94dd49d-pbd27");
   expect(withoutCommandMarks(finding?.remedy ?? "").split("\n")).toEqual([
     "To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-a",
-    "If they belong to wiki/files: pulumi-microvm reattach pvc-a --claim wiki/files",
+    "If they belong to wiki/files: pulumi-microvm reattach pvc-a --pvc wiki/files",
     "To erase them: pulumi-microvm purge pvc-a",
   ]);
 });
@@ -99,7 +99,7 @@ test.each([
 
 test.each([
   "Unschedulable: 0/2 nodes are available: 2 Insufficient memory.",
-  "claim restore-1: ProvisioningFailed: no space",
+  "PVC restore-1: ProvisioningFailed: no space",
 ])("it shows a cause that the user must mend: %s", (cause) => {
   expect(describeResticWait(cause)).toBe(cause);
 });

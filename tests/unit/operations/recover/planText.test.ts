@@ -85,7 +85,7 @@ test("the backups of second writers take one line", () => {
   expect(claimLines({ volumes: [bound("shop/data", "gone", 5)], snapshots })).toBe(`
   shop/data    from the backup of 2027-01-06 00:00 UTC
 After the recovery, you can choose other data:
-  shop/data has other backups up to 2027-01-08 00:00 UTC: pulumi-microvm claims list shop/data`);
+  shop/data has other backups up to 2027-01-08 00:00 UTC: pulumi-microvm pvc list shop/data`);
 });
 
 test("each PVC of a StatefulSet and a HelmRelease that no backup knows has a row", () => {
@@ -97,10 +97,10 @@ test("each PVC of a StatefulSet and a HelmRelease that no backup knows has a row
 These directories may have an app's newest data. They stay, to be reattached afterwards:
   kw1: /var/pvc-a, 8KiB, last write 2027-01-09 00:00 UTC, used by the pod db/pg-0
     To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-a
-    If they belong to db/data-pg-0: pulumi-microvm reattach pvc-a --claim db/data-pg-0
+    If they belong to db/data-pg-0: pulumi-microvm reattach pvc-a --pvc db/data-pg-0
   kw1: /var/pvc-b, 8KiB, last write 2027-01-09 00:00 UTC, used by the pod db/pg-1
     To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-b
-    If they belong to db/data-pg-1: pulumi-microvm reattach pvc-b --claim db/data-pg-1
+    If they belong to db/data-pg-1: pulumi-microvm reattach pvc-b --pvc db/data-pg-1
   kw1: /var/pvc-c, 8KiB, last write 2027-01-09 00:00 UTC, used by the pod wiki/docs-8c94dd49d-pbd27
     To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-c
     When their PVC exists, the recovery ends with the command to reattach them.`);
@@ -133,7 +133,7 @@ test("a PVC that seems deleted has its own command", () => {
   expect(claimLines({ volumes: [] })).toBe(`
   shop/data    seems deleted; its backups stay
 After the recovery, you can choose other data:
-  shop/data, if an app still has it: pulumi-microvm claims restore shop/data`);
+  shop/data, if an app still has it: pulumi-microvm pvc restore shop/data`);
 });
 
 test("a new cluster is offered for Ceph with its cost", () => {

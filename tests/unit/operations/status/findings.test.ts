@@ -145,7 +145,7 @@ const HARMS: Record<string, Harm> = {
     add: ({ vms }) => set(knownRows(vms)[2], { isMoving: true, running: false }),
   },
   "data gone": {
-    says: /data of 1 claim is gone/,
+    says: /data of 1 PVC is gone/,
     needsNone: [...IN_API, "claims unread"],
     add: ({ apps }) => set(knownRows(apps?.claims)[0], { data: "gone" }),
   },
@@ -204,7 +204,7 @@ const HARMS: Record<string, Harm> = {
   "claims unread": {
     says: /timed out/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps, { claims: failedRead("the claims", "timed out") }),
+    add: ({ apps }) => set(apps, { claims: failedRead("the PVCs", "timed out") }),
   },
   "Services unread": {
     says: /Not read: the Services/,

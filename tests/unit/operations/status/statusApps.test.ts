@@ -46,24 +46,24 @@ type Apps = AppValues & { unread?: string };
 
 function textOf({ unread, ...values }: Apps, more: Partial<ObservedStack> = {}): string {
   const apps = appsWith(values);
-  if (unread !== undefined) apps.claims = failedRead("the claims", unread);
+  if (unread !== undefined) apps.claims = failedRead("the PVCs", unread);
   return statusOf({ apps, ...more }, 80).text;
 }
 
 test("claims and losses are tables at 80 columns", () => {
   expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
-    "Claims:",
-    "CLAIM                       SIZE  DATA                 SECOND HOST  BACKUP",
-    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no copy      none",
-    "shop/data                   10Gi  pool ceph-blockpool  has a copy   none",
-    expect.stringContaining("No backup of these claims is known"),
+    "PVCs:",
+    "PVC                         SIZE  DATA                 SECOND HOST    BACKUP",
+    "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no replica     none",
+    "shop/data                   10Gi  pool ceph-blockpool  has a replica  none",
+    expect.stringContaining("No backup of these PVCs is known"),
     expect.stringContaining("backups.md"),
     "",
     "What would happen if a hypervisor failed:",
     "IF DOWN  QUORUM  API   GITEA  BACKUP     CEPH ZONES   WORKER MEMORY  SERVICES",
     "hv1      kept    kept  lost   none made  2 of 3 left  33% left       kept",
     "",
-    "hv1 has the only copy of 1 claim: gitea/gitea-shared-storage",
+    "hv1 has the only copy of 1 PVC: gitea/gitea-shared-storage",
     "",
     "Nothing is down or at risk.",
   ]);
@@ -74,7 +74,7 @@ test("all is not well with a failing app, or with apps that were not read", () =
   expect(textOf({ unready: [app] })).toMatch(
     /^note Deployment a\/b: 1 of 2\n {2}no node\n\nNo faults, but 1 note: Deployment a\/b$/,
   );
-  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the claims\n +no route/);
+  expect(textOf({ unread: "no route" })).toMatch(/^fault Not read: the PVCs\n +no route/);
 });
 
 test("nothing is called left over while the stack differs from its site file", () => {

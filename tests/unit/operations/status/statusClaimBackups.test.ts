@@ -83,13 +83,9 @@ async function expectStatus(given: Case, says: RegExp, isFine: boolean): Promise
 }
 
 test.each<[string, Case, RegExp]>([
-  ["a recent backup", {}, /no copy +3h ago\n\n/],
-  ["no K8up", { schedules: [] }, /none\nNo backup of these claims/],
-  [
-    "a new cluster",
-    { snapshots: [], volumeHours: 1 },
-    /claims restore shop\/data\n.*\n.*claims backup/,
-  ],
+  ["a recent backup", {}, /no replica +3h ago\n\n/],
+  ["no K8up", { schedules: [] }, /none\nNo backup of these PVCs/],
+  ["a new cluster", { snapshots: [], volumeHours: 1 }, /pvc restore shop\/data\n.*\n.*pvc backup/],
   ["a new schedule", { schedules: [schedule("shop", "@daily", 1)], snapshots: [] }, /backup shop/],
   [
     "a weekly schedule",
@@ -109,9 +105,9 @@ test.each<[string, Case, RegExp]>([
   [
     "lost data",
     { claim: GONE },
-    /is out of reach:\n.*\n.*may have the data.\n.*\n.*\n.* claims restore shop\/data/,
+    /is out of reach:\n.*\n.*may have the data.\n.*\n.*\n.* pvc restore shop\/data/,
   ],
-  ["lost data with unlisted backups", { claim: GONE, snapshots: [] }, /claims restore/],
+  ["lost data with unlisted backups", { PVC: GONE, snapshots: [] }, /pvc restore/],
   [
     "lost data without a backup",
     { claim: GONE, schedules: [] },
@@ -134,7 +130,7 @@ test.each<[string, Case, RegExp]>([
     { schedules: [{ ...schedule("shop"), status: NOT_READY }] },
     /cannot add to cron/,
   ],
-  ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*claims backup/],
+  ["a new cluster, days later", { snapshots: [] }, /overdue.\n.*\n.*restore[^]*pvc backup/],
   ["a backup of the future", { snapshots: [snapshot(31), snapshot(-999)] }, /is overdue/],
   [
     "an annotation that K8up cannot parse",
@@ -148,7 +144,7 @@ test.each<[string, Case, RegExp]>([
       snapshots: [...backupOf("data", 60, 100), ...backupOf("pvc-old", 3, 900)],
       annotations: { [CLAIM_DATA_SINCE]: hoursAgo(100), [CLAIM_ACCEPTED]: hoursAgo(2) },
     },
-    /no copy +2d ago\n[^]*\nfault The backup of shop\/data is overdue/,
+    /no replica +2d ago\n[^]*\nfault The backup of shop\/data is overdue/,
   ],
   [
     "a later line",

@@ -224,9 +224,19 @@ describe("copies", () => {
   });
 
   test.each([
-    ["192.0.2.200-210", "of copy 2 gets 192.0.2.210, which loadBalancer.range of copy 1 has"],
-    ["192.0.2.201, 192.0.2.230-235", "of copy 3 gets 192.0.2.255, which is not a host address"],
-    ["192.0.2.201, 192.0.2.121/32", "kc1 of copy 3 gets 192.0.2.121, which loadBalancer.range"],
+    [
+      "192.0.2.200-210",
+      "of temporary cluster 2 gets 192.0.2.210, " +
+        "which loadBalancer.range of temporary cluster 1 has",
+    ],
+    [
+      "192.0.2.201, 192.0.2.230-235",
+      "of temporary cluster 3 gets 192.0.2.255, which is not a host address",
+    ],
+    [
+      "192.0.2.201, 192.0.2.121/32",
+      "kc1 of temporary cluster 3 gets 192.0.2.121, which loadBalancer.range",
+    ],
   ])("with the range %s are one fault with two remedies that work", (range, words) => {
     const faults = faultsOf(textOf(range));
     expect(faults).toEqual([expect.stringContaining(words)]);
@@ -249,8 +259,14 @@ describe("copies", () => {
     const copies = copiesOf(textOf("192.0.2.200-203"));
     const clashWith = (text: string) => findCopyConflict(copies, [parseSite(text, "x.yaml")]);
     expect(clashWith(withRange("192.0.2.204-209"))).toBeUndefined();
-    expect(clashWith(withRange("192.0.2.213-215"))).toBe("copy 2 gets the address 192.0.2.213");
-    expect(clashWith(withRange("192.0.2.121"))).toBe("copy 3 gets the address 192.0.2.121");
-    expect(clashWith(SITE.replace("2.32", "2.222"))).toBe("copy 3 gets the address 192.0.2.222");
+    expect(clashWith(withRange("192.0.2.213-215"))).toBe(
+      "temporary cluster 2 gets the address 192.0.2.213",
+    );
+    expect(clashWith(withRange("192.0.2.121"))).toBe(
+      "temporary cluster 3 gets the address 192.0.2.121",
+    );
+    expect(clashWith(SITE.replace("2.32", "2.222"))).toBe(
+      "temporary cluster 3 gets the address 192.0.2.222",
+    );
   });
 });

@@ -56,10 +56,10 @@ test.each<[string, unknown, string]>([
   ["profiles.small.shares.a", { source: "/a", mountPoint: "/a" }, "set readOnly: true"],
   ["hypervisors.hv1.system", {}, "must not change its host"],
   ["hypervisors.hv1.shared", undefined, "set shared: true"],
-  ["hypervisors.hv1.memory", "8GiB", "3 copies of its VMs need 9GiB"],
-  ["hypervisors.hv1.disk", "8GiB", "3 copies of its VMs need 9GiB"],
-  ["cluster.api.endpoint", "k8s.example.org", "the same cluster in all copies"],
-  ["cluster.api.endpoint", "192.0.2.7", "the same cluster in all copies"],
+  ["hypervisors.hv1.memory", "8GiB", "the VMs of 3 temporary clusters need 9GiB"],
+  ["hypervisors.hv1.disk", "8GiB", "the VMs of 3 temporary clusters need 9GiB"],
+  ["cluster.api.endpoint", "k8s.example.org", "the same for all temporary clusters"],
+  ["cluster.api.endpoint", "192.0.2.7", "the same for all temporary clusters"],
   ["cluster.name", "c".repeat(62), "shorten it by 1"],
   ["gitops.settings.INGRESS_IP", "a", "its own value"],
   ["gitops.settings.CLUSTER_NAME", "a", "its own value"],
@@ -74,8 +74,14 @@ test.each<[string, unknown, string]>([
 });
 
 test.each<[Edits, string]>([
-  [{ "copies.addressStep": 2 }, "kc1 of copy 2 gets 192.0.2.103, which kw2 of copy 1 has"],
-  [{ "copies.addressStep": 75 }, "INGRESS_IP of copy 3 gets 192.0.2.255, which is not a host"],
+  [
+    { "copies.addressStep": 2 },
+    "kc1 of temporary cluster 2 gets 192.0.2.103, which kw2 of temporary cluster 1 has",
+  ],
+  [
+    { "copies.addressStep": 75 },
+    "INGRESS_IP of temporary cluster 3 gets 192.0.2.255, which is not a host",
+  ],
   [{ "network.nameservers": ["192.0.2.123"] }, "192.0.2.123, which a name server has"],
   [{ "network.gateway": "192.0.2.115" }, "192.0.2.115, which the gateway has"],
   [{ "network.cidr": "192.0.0.0/16", "copies.addressStep": 256 }, "the VRRP router id 100"],

@@ -54,7 +54,7 @@ test("purge erases a directory only after its name was confirmed", async () => {
 
 test.each([
   ["whose volume is being made", { lists: claimIn("Pending") }, "no member has such"],
-  ["that a claim names", { lists: claimIn("Lost", NAME) }, "data of the claim shop/db"],
+  ["that a PVC names", { lists: claimIn("Lost", NAME) }, "data of the PVC shop/db"],
   ["during a recovery", { isInRecovery: true }, "a recovery has not ended"],
   ["that has a twin", { searches: [[FOUND, FOUND]] }, "several directories"],
   ["that a volume has taken since the question", { searches: [[FOUND], []] }, "has changed"],
@@ -67,7 +67,7 @@ test.each([
 test("reattach needs the claim of a directory, unless a claim names it", async () => {
   const { context } = siteWith({});
   const adoption = { claim: CLAIM, volume: NAME, node: "kw1" };
-  await expect(findAdoption(context, NAME, undefined)).rejects.toThrow("does not know the claim");
+  await expect(findAdoption(context, NAME, undefined)).rejects.toThrow("does not know the PVC");
   expect(await findAdoption(context, NAME, CLAIM)).toMatchObject(adoption);
   const interrupted = siteWith({ lists: claimIn("Lost", NAME) }).context;
   expect(await findAdoption(interrupted, "shop/db", undefined)).toMatchObject(adoption);
@@ -75,5 +75,5 @@ test("reattach needs the claim of a directory, unless a claim names it", async (
 
 test("reattach does not give a claim the volume of another one", async () => {
   const { context } = siteWith({ lists: { [VOLUMES]: [volume("logs", {})] } });
-  await expect(findAdoption(context, "pvc-logs", CLAIM)).rejects.toThrow("belongs to the claim");
+  await expect(findAdoption(context, "pvc-logs", CLAIM)).rejects.toThrow("belongs to the PVC");
 });

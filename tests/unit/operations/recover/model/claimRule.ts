@@ -107,7 +107,7 @@ function isNamed(claim: string, { id, node }: Copy, { facts, claims }: Case): bo
   if (node === undefined) {
     // The owner has added --skip-unreadable.
     if (facts.unopened.length > 0) return true;
-    return RegExp(`claims (list|restore) (${claim}|NAMESPACE)`).test(text);
+    return RegExp(`pvc (list|restore) (${claim}|NAMESPACE)`).test(text);
   }
   return RegExp(`reattach ${id} |/${id}\\b[^]*reattach|disks of .*${node}.* not read`).test(text);
 }

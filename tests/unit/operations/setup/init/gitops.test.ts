@@ -231,12 +231,12 @@ describe("the storage", () => {
 
   test("of one host is local, unless Ceph is asked for", async () => {
     expect((await flux("1")).out).toMatch(
-      /no Ceph, because it could keep only one copy.*--storage/,
+      /no Ceph, because it could keep only one replica.*--storage/,
     );
     expect(read("site/stacks/prod.yaml")).not.toMatch(/osd|rookCeph/);
     expect(String((await flux("1", "--storage=ceph")).failure)).toContain("has the storage local");
     rmSync(place("site"), { recursive: true });
-    expect((await init("1", "--yes", "--storage=ceph")).out).toContain("Ceph: 1 copy");
+    expect((await init("1", "--yes", "--storage=ceph")).out).toContain("Ceph: 1 replica");
     expect(hasCeph()).toBe(true);
     expect((await init("1", "--yes", "--storage=ceph")).failure).toBeUndefined();
   });
@@ -252,7 +252,7 @@ describe("the storage", () => {
     process.stdin.isTTY = true;
     world.wantsCeph = wantsCeph;
     expect((await init("--gitops", "1", "2")).failure).toBeUndefined();
-    expect(world.questions).toContainEqual(expect.stringContaining("Ceph, which keeps 2 copies"));
+    expect(world.questions).toContainEqual(expect.stringContaining("Ceph, which keeps 2 replicas"));
     expect(hasCeph()).toBe(wantsCeph);
   });
 

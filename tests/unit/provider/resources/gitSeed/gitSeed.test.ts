@@ -251,7 +251,7 @@ test("a protected branch, a wrong password and a silent server are one clear err
   );
   bench.cluster.isReady = false;
   await expect(observe(bench.user.inputs(), state)).rejects.toThrow(
-    /gitea\/gitea-http is unavailable: none of its pods is ready\n.*get pods.* claim gitea-data /,
+    /gitea\/gitea-http is unavailable: none of its pods is ready\n.*get pods.* PVC gitea-data /,
   );
   // Before its creation, nothing is known of it.
   expect(await observe(bench.user.inputs())).toBeUndefined();
@@ -316,7 +316,7 @@ describe("an update while the server's pod is not ready, as after a restart of i
     await expect(
       withPulumiLifecycle(gitSeedResource).update(late, before, news, false),
     ).rejects.toThrow(
-      /timed out .*none of its pods is ready\n.* claim gitea-data is lost, see \S+docs/,
+      /timed out .*none of its pods is ready\n.* PVC gitea-data is lost, see \S+docs/,
     );
   });
 

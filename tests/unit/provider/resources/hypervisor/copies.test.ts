@@ -84,7 +84,7 @@ test("a copy writes no record that a lasting stack cannot read", () => {
 });
 
 test("a copy stays away from VMs without a claim", () => {
-  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no claim/);
+  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no tenancy/);
   expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
 });
 
@@ -97,7 +97,7 @@ test("the refusal of a reboot names holder and expiry, as text", () => {
   const facts = host({ "dev-1": { copy: { of: "dev", clusters: [], lease } } });
   const context = { urn: urn("prod"), pool: new HostPool(parseProviderConfig({ hosts: "{}" })) };
   expect(() => refuseUnsafeReboot(context, { host: "hv1", toplevel: "new" }, facts)).toThrow(
-    "VM w1 of stack dev-1 of project site (a copy, held by " +
+    "VM w1 of stack dev-1 of project site (a temporary cluster, held by " +
       String.raw`"a\"\n\u001b[2J\u003c{%reset%}>" until 2030-01-01T00:00:00Z)`,
   );
 });

@@ -266,7 +266,7 @@ describe("a shared claim", () => {
   test("that cannot be read is an error", () => {
     for (const text of ["{}", "{", makeOwnershipRecord(PROD, { wants: [{ name: 1 }] })]) {
       expect(() => otherClaims("hv1", facts(record("hosts/shared-0", text)), LAB)).toThrow(
-        "the claim of another stack cannot be read",
+        "the tenancy of another stack cannot be read",
       );
     }
     expect(otherClaims("hv1", facts(record("hosts/host", "{")), LAB)).toEqual([]);

@@ -129,10 +129,8 @@ test("claims whose volumes no other node has are named, also on a dead node", as
   volume("kept", "host", "w1", "Released", { "pulumi-microvm/former-policy": "Delete" });
   show({ isReady: false });
   const warnings = await check();
-  expect(warnings).toContain("w1 leaves with the local volumes of the claims gitea/data: ");
-  expect(warnings).toContain(
-    "w1 leaves with the released volumes of the former claims gitea/kept\n",
-  );
+  expect(warnings).toContain("w1 leaves with the local volumes of the PVCs gitea/data: ");
+  expect(warnings).toContain("w1 leaves with the released volumes of the former PVCs gitea/kept\n");
   expect(warnings).toMatch(/another node\n(?!.*purge).*movedFrom: h\./);
 
   closed = "forgotten";
