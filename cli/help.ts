@@ -12,6 +12,7 @@ Examples:
   pulumi-microvm logs kw1 -f              watch it boot
 
 pulumi-microvm COMMAND --help has more examples.
+pulumi-microvm backup --help says which command gets which data back.
 
 Exit codes:
   0  done
@@ -84,22 +85,32 @@ The first run takes the credentials from the environment:
   rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
   both:  BACKUP_PASSWORD for existing backups; default: a new random password
 
-Any run takes BACKUP_PING_URL, which the daily check calls if all is well.`;
+To get an alarm, set BACKUP_PING_URL to the URL of your monitor, in any run.
+The daily check calls that URL if all is well.`;
 
 const DATA_COMMANDS = `
-           the cluster            the data of apps
-  back up  backup                 pvc backup
-  list     backup list            pvc list PVC
-  check    backup check FILE      pvc check
-  restore  backup restore FILE    pvc restore PVC
+Which command gets which data back:
+  pvc restore     the files of a PVC, from a backup in the bucket
+  reattach        the volume of a deleted PVC, if it is still on the disk
+  backup restore  the cluster's Kubernetes objects, but not the files of PVCs
+  recover         the VMs, the cluster and the PVCs, after you have lost
+                  a host, the cluster or Pulumi's state
 
-backup setup sets up both, and backup --all backs up both.
-After the loss of hosts or of the state, recover brings back both.`;
+restore is short for backup restore, and reattach is short for pvc reattach.`;
+
+const SEE_DATA_COMMANDS = `
+pulumi-microvm backup --help says which command gets which data back.`;
 
 /** By command: a text below its options. Each begins with an empty line. */
 export const HELP_NOTES: Readonly<Record<string, string>> = {
   backup: DATA_COMMANDS,
-  pvc: `${DATA_COMMANDS}\n\n${FORMER_NAMES_NOTE}`,
+  pvc: `${SEE_DATA_COMMANDS}\n${FORMER_NAMES_NOTE}`,
+  restore: SEE_DATA_COMMANDS,
+  "backup restore": SEE_DATA_COMMANDS,
+  "pvc restore": SEE_DATA_COMMANDS,
+  reattach: SEE_DATA_COMMANDS,
+  "pvc reattach": SEE_DATA_COMMANDS,
+  recover: SEE_DATA_COMMANDS,
   "backup setup": CREDENTIALS,
   "pvc add-backups": CREDENTIALS,
 };
@@ -108,9 +119,20 @@ export const HELP_NOTES: Readonly<Record<string, string>> = {
 export const listAllCommands = (parent: Command): Command[] =>
   parent.commands.flatMap((command) => [command, ...listAllCommands(command)]);
 
+/** All commands that a help lists, except `help` itself. */
+export const listVisibleCommands = (parent: Command): Command[] =>
+  parent
+    .createHelp()
+    .visibleCommands(parent)
+    .filter((command) => parent.commands.includes(command))
+    .flatMap((command) => [command, ...listVisibleCommands(command)]);
+
 /** The words after `pulumi-microvm`, as in `pvc restore`. */
 export const fullCommandName = (command: Command): string =>
   command.parent ? `${fullCommandName(command.parent)} ${command.name()}`.trimStart() : "";
+
+export const commandWithProgram = (command: Command): string =>
+  `pulumi-microvm ${fullCommandName(command)}`.trimEnd();
 
 export function listHelpExamples(command: Command): string[] {
   const name = fullCommandName(command);

@@ -3,8 +3,7 @@
  * when it runs, so that the help and the other commands do not load that code.
  */
 import { resolve } from "node:path";
-import { Command } from "commander";
-import type { ParseOptionsResult } from "commander";
+import type { Command, ParseOptionsResult } from "commander";
 import { setAdviceTarget } from "../operations/terminal/advice";
 import { findProject, extractStackOptions } from "../operations/terminal/target";
 import type { StackPlace, StackFlags } from "../operations/terminal/target";
@@ -16,6 +15,7 @@ import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
 import { listShownNames } from "./commandLine/formerNames";
+import { GuidingCommand } from "./commandLine/guidingCommand";
 import { addImageCommands } from "./commandLine/images";
 import type { CliContext } from "./commandLine/invocation";
 import { addMaintenanceCommands } from "./commandLine/maintenance";
@@ -26,8 +26,9 @@ import {
   addCompletionCommands,
   addGuestKeyCommand,
   addInitCommand,
+  addRenewWorkflowsCommand,
 } from "./commandLine/setUp";
-import { addHelpExamples, fullCommandName, listAllCommands } from "./help";
+import { addHelpExamples, commandWithProgram, fullCommandName, listAllCommands } from "./help";
 
 export function makeProgram(
   terminal: Terminal,
@@ -38,13 +39,11 @@ export function makeProgram(
     .description("Sets up, changes and operates a site of microVMs on NixOS hypervisors.")
     .version(version)
     .option("-C, --cwd <directory>", "the Pulumi project; default: the current directory")
-    .option("-s, --stack <name>", "default: the selected stack, or the only one")
-    .showHelpAfterError("(pulumi-microvm --help lists commands and options)")
+    .option("-s, --stack <name>", "the stack; default: the selected or the only one")
     // With their arguments, the commands would leave no room for the descriptions.
     .configureHelp({
       subcommandTerm: (command) => listShownNames(command).join(", "),
-      commandUsage: (command) =>
-        ["pulumi-microvm", fullCommandName(command), command.usage()].filter(Boolean).join(" "),
+      commandUsage: (command) => `${commandWithProgram(command)} ${command.usage()}`,
     })
     .configureOutput({
       outputError: (text, write) => write(wrapForTerminal(text, process.stderr.columns)),
@@ -75,9 +74,10 @@ export function makeProgram(
     end,
   };
   addInitCommand(program.commandsGroup("Set up:"), invocation);
-  addGuestKeyCommand(program, invocation);
   addCheckCommands(program, invocation);
+  addGuestKeyCommand(program, invocation);
   addCompletionCommands(program, invocation);
+  addRenewWorkflowsCommand(program, invocation);
   addDailyCommands(program.commandsGroup("Every day:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
@@ -108,7 +108,7 @@ function refuseMixUps(program: Command, place: () => StackPlace): void {
  * In `ssh kw1 ls -s`, the option belongs to `ls`. Commander's `passThroughOptions` cannot do this:
  * it would reject the options of the program after a command, as in `status --stack prod`.
  */
-class Program extends Command {
+class Program extends GuidingCommand {
   override parseOptions(words: string[]): ParseOptionsResult {
     const start = this.startOfRemoteCommand(words);
     if (start === undefined) return super.parseOptions(words);

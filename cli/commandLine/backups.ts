@@ -9,10 +9,12 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
   const backups = program
     .command("backup")
-    .summary("set up backups, or back up the cluster now; with --all, also the PVCs")
+    .summary(
+      "set up backups, or back up the cluster now; leaves the PVCs out unless you pass --all",
+    )
     .description(
-      "make an encrypted backup of the cluster's objects and keys now. Only with --all, it also " +
-        "saves the data of apps",
+      "make an encrypted backup of the cluster's objects and keys now. This leaves out the PVCs, " +
+        "which hold the data of your apps. To back them up too, pass --all",
     )
     .option("--all", "also back up the PVCs, as `pvc backup` does")
     .action(async (flags: { all?: boolean }) => {
@@ -24,7 +26,9 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     });
   backups
     .command("setup")
-    .description("set up daily backups of the cluster and the PVCs, make the first, and check them")
+    .description(
+      "set up daily backups of the cluster and the PVCs; then make and check the first ones",
+    )
     .addArgument(storeAddressArgument())
     .addOption(namespaceOption())
     .option("-y, --yes", "do not ask")
@@ -42,7 +46,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     });
   backups
     .command("fetch")
-    .description("copy a backup to this machine, encrypted")
+    .description("download an encrypted backup of the cluster")
     .argument("[name]", "default: the newest")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
@@ -54,7 +58,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .alias("check")
     .description("check that a cluster can be restored from a backup; contacts no host")
     .argument("<file>", "a backup, as backup fetch writes it")
-    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .requiredOption("--identity <file>", "a private age or SSH key that opens the backup")
     .option("--json", "print the result as JSON")
     .action(async (file: string, { identity, ...flags }: { identity: string } & JsonFlag) => {
       const { backupVerifyCommand } = await import("../../operations/backups/cluster/backup.js");
@@ -65,16 +69,13 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   program
     .command("recover")
     .description("bring the site back after the loss of hosts, the cluster or the state")
-    .option("--confirm <stack>", "the name of the stack, instead of typing it")
+    .option("--confirm <stack>", "the name of the stack, to skip the question")
     .option("--backup <file>", "a backup of the cluster, or its name; default: the newest")
-    .option("--identity <file>", "a further key for the backups of the cluster")
-    .option("--new-cluster", "replace a lost cluster from Git, also if it has a backup")
+    .option("--identity <file>", "a further private key that opens backups of the cluster")
+    .option("--new-cluster", "build a lost cluster anew from Git, even if it has a backup")
     .option("--skip-unreadable", "go on without the backups that cannot be opened")
     .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
-    .option(
-      "--keep <vms...>",
-      "go on with these VMs, also if an earlier recovery has replaced them",
-    )
+    .option("--keep <vms...>", "keep these VMs, even if an earlier recovery has replaced them")
     .option("--abandon <vms...>", "set the disks of these VMs aside, and make the VMs anew")
     .action(async (flags: RecoverFlags) => {
       const { recoverCommand } = await import("../../operations/recover/command.js");
@@ -87,11 +88,11 @@ export function addBackupCommands(program: Command, context: CliContext): void {
 function addRestoreCommand(parent: Command, { terminal, withStack, end }: CliContext): void {
   parent
     .command("restore")
-    .description("take the cluster's objects back to a backup; after a loss, see recover")
+    .description("restore the cluster's Kubernetes objects from a backup")
     .argument("<file>", "a backup, as backup fetch writes it")
-    .requiredOption("--identity <file>", "the key of a recipient, from age-keygen or SSH")
+    .requiredOption("--identity <file>", "a private age or SSH key that opens the backup")
     .option("-y, --yes", "do not ask")
-    .option("--force", "with --yes: also if the cluster still has a quorum")
+    .option("--force", "with --yes: restore even if the cluster still has a quorum")
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
       const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");

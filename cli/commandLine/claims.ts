@@ -15,10 +15,12 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   const claims = program
     .command("pvc")
     .alias("claims")
-    .description("back up and restore the data of apps");
+    .description("back up and restore PVCs, which hold the data of apps");
   claims
     .command("add-backups")
-    .description("only write the backups into the GitOps tree; `backup setup` begins with this")
+    .description(
+      "add the manifests for backups to the GitOps tree: only the first step of `backup setup`",
+    )
     .addArgument(storeAddressArgument())
     .addOption(namespaceOption())
     .action(async (address: string | undefined, { namespace = [] }: { namespace?: string[] }) => {
@@ -36,15 +38,15 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("backup")
-    .description("back up the data of apps now, and wait for it")
-    .argument("[namespaces...]", "default: all that have a schedule", collectNamespace)
+    .description("back up the PVCs now, and wait for the result")
+    .argument("[namespaces...]", "default: all namespaces with a backup schedule", collectNamespace)
     .action(async (namespaces: string[]) => {
       const { claimsBackupCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsBackupCommand(terminal, namespaces, await shared()));
     });
   claims
     .command("check")
-    .description("run the daily check of all backups now, and wait for it")
+    .description("run the daily check of all backups now, and wait for the result")
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
       const { claimsCheckCommand } = await import("../../operations/backups/claims/command.js");
@@ -62,9 +64,13 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("restore")
-    .description("give PVCs new volumes with the data of their backups")
+    .description("restore the files of PVCs from backups, into new volumes")
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
-    .option("--snapshot <id>", "default: the last backup before the loss", parseSnapshotId)
+    .option(
+      "--snapshot <id>",
+      "an ID from `pvc list`; default: the last backup before the loss",
+      parseSnapshotId,
+    )
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
     .action(async (names: PvcName[], flags: Partial<ClaimRestoreFlags>) => {
@@ -73,7 +79,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("accept")
-    .description("keep the present data of PVCs that have backups of another volume")
+    .description("keep a PVC's present data, and back it up from now on")
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
       const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
@@ -89,7 +95,11 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .command("reattach")
     .description("give a released volume, or a directory on a worker, back to its PVC")
     .argument("<name>", "NAMESPACE/PVC, the volume, or a directory pvc-ID", parseNonEmptyText)
-    .option("--pvc <pvc>", "NAMESPACE/NAME, for a directory that has no volume", parseClaim)
+    .option(
+      "--pvc <pvc>",
+      "the PVC that gets a directory without a volume, as NAMESPACE/NAME",
+      parseClaim,
+    )
     .addOption(new Option("--claim <pvc>").argParser(parseClaim).conflicts("pvc").hideHelp())
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, given: { yes?: boolean; pvc?: PvcName; claim?: PvcName }) => {
@@ -101,12 +111,15 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
 }
 
 export const storeAddressArgument = (): Argument =>
-  new Argument("[address]", "s3:https://HOST/BUCKET or rest:https://HOST; only the first time");
+  new Argument(
+    "[address]",
+    "s3:https://HOST/BUCKET or rest:https://HOST; needed only the first time",
+  );
 
 export const namespaceOption = (): Option =>
   new Option(
     "-n, --namespace <name>",
-    "once for each; default: those of the tree's apps that can have PVCs",
+    "back up this namespace; repeat for several. Default: all namespaces of apps, also later ones",
   ).argParser(collectNamespace);
 
 function collectNamespace(text: string, earlier: string[] = []): string[] {

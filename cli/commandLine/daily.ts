@@ -10,7 +10,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .description("show the plan, ask, and deploy the site")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("-y, --yes", "do not ask")
-    .option("--take-over", "take over VMs and cluster objects that the state lacks")
+    .option("--take-over", "manage existing VMs and cluster objects that are not in the state")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
       const { upCommand } = await import("../../operations/deploy/up.js");
       const { commitBackupsOfNewApps: amendTree } =
@@ -45,7 +45,7 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .command("ssh")
     .description("open a shell or run a command on a VM or a hypervisor")
     .argument("<name>", "a VM or a hypervisor")
-    .argument("[command...]", "with its options; the exit code is that of the command")
+    .argument("[command...]", "a command with its options; ssh returns its exit code")
     .option("-t, --tty", "give the command a terminal, as ssh -t does")
     .action(async (name: string, command: string[], { tty = false }: { tty?: boolean }) => {
       const { sshLoginCommand } = await import("../../operations/machines/ssh.js");
@@ -54,10 +54,10 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
 
   program
     .command("logs")
-    .description("print the console of a VM, also of one that does not boot")
+    .description("print the console of a VM, even if the VM does not boot")
     .argument("<name>", "a VM")
     .option("-f, --follow", "print new lines until interrupted")
-    .option("-n, --lines <number>", "how many of the last lines", parsePositiveInt, 1000)
+    .option("-n, --lines <number>", "print this many of the last lines", parsePositiveInt, 1000)
     .action(async (name: string, flags: { follow?: boolean; lines: number }) => {
       const { logsCommand } = await import("../../operations/machines/logs.js");
       const verbatim = { ...terminal, print: (line: string) => plain.print(line) };

@@ -9,8 +9,12 @@ export function addImageCommands(program: Command, { terminal, shared }: CliCont
     .description("put your own container images on the workers")
     .command("load")
     .description("load archives of docker save, Podman or dockerTools into each worker")
-    .argument("<files...>", "also compressed; - is stdin")
-    .option("--holder <holder>", "load them into the copy of this holder", parseNonEmptyText)
+    .argument("<files...>", "the archives, which may be compressed; - is stdin")
+    .option(
+      "--holder <holder>",
+      "load them into this holder's temporary cluster",
+      parseNonEmptyText,
+    )
     .action(async (files: string[], { holder }: { holder?: string }) => {
       const { imagesLoadCommand } = await import("../../operations/images/command.js");
       let target = await shared();

@@ -9,7 +9,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
   const { terminal, shared, withStack, end } = context;
   program
     .command("restart")
-    .description("drain and restart VMs, in the order and with the checks of up")
+    .description("drain and restart VMs, with the same safety checks as up")
     .argument("<vms...>", "VMs of the stack; no edit of the site is applied")
     .option("-y, --yes", "do not ask")
     .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
@@ -21,14 +21,14 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
 
   program
     .command("purge")
-    .description("remove retained or released volumes, or orphans, of this stack for good")
+    .description("permanently delete volumes or VMs that the site no longer uses")
     .argument("<name>", "VM, VM.VOLUME, a released volume, its PVC, or a directory pvc-ID")
     .argument("[more...]", "further names")
     .option("--erase", "erase all data of a VM that has left the site: its volumes and its /etc")
     .option("--host <name>", "the hypervisor, if several have an object of this name")
     .option(
       "--confirm <name>",
-      "the same name again, to skip the question; once for each",
+      "the same name again, to skip the question; repeat for several",
       collectOption,
     )
     .action(async (name: string, more: string[], flags: Partial<PurgeOptions>) => {
@@ -38,10 +38,10 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
 
   program
     .command("destroy")
-    .description("show what goes and what stays, ask, and remove the VMs and the cluster")
+    .description("remove the VMs and the cluster; first shows the plan, and asks")
     .option("--erase", "also erase the volumes, each VM's /etc, and the backups on the hosts")
     .option("--confirm <stack>", "the name of the stack, to skip the question")
-    .option("--recover-lock", "remove the lock that a killed job with this option has left")
+    .option("--recover-lock", "remove the lock of a killed job, if that job also had this option")
     .action(async (flags: { erase?: boolean; confirm?: string; recoverLock?: boolean }) => {
       const { destroyCommand } = await import("../../operations/erase/destroy.js");
       await destroyCommand(terminal, await withStack({ erase: false, ...flags }));
@@ -67,7 +67,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
 
   program
     .command("authorize-keys")
-    .description("after the loss of a key, bring ssh.operatorKeys into the running VMs")
+    .description("install ssh.operatorKeys in the running VMs, if you have lost your SSH key")
     .action(async () => {
       const { runAuthorizeKeys } = await import("../../operations/machines/authorizeKeys.js");
       await runAuthorizeKeys(terminal, await shared());

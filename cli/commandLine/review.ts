@@ -14,11 +14,15 @@ export function addReviewCommands(
 ): void {
   program
     .command("preview")
-    .description("preview changes, and comment on a pull request")
+    .description("preview what up would change; can comment on a pull request")
     .argument("[pulumi-options...]", "options for pulumi preview, after --")
     .option("--out <directory>", "write comment.md, report.md and preview.json there")
     .option("--comment", "write the comment on the pull request")
-    .option("--pull-request <number>", "default: the one of the workflow", parsePositiveInt)
+    .option(
+      "--pull-request <number>",
+      "default: the pull request that has started the workflow",
+      parsePositiveInt,
+    )
     .option("--account <name>", "owner of the comment; default: the token's account")
     .option("--json", "print the report as JSON")
     .action(async (options: string[], flags: Partial<PreviewFlags>) => {
@@ -33,9 +37,13 @@ export function addReviewCommands(
     .description("run pulumi up if the plan has not changed since its review")
     .argument("[pulumi-options...]", "options for pulumi preview and pulumi up, after --")
     .option("--hash <hash>", "hash of the reviewed plan; default: from the comment, or ask")
-    .option("--pull-request <number>", "default: the one merged with the commit", parsePositiveInt)
+    .option(
+      "--pull-request <number>",
+      "default: the pull request that was merged as this commit",
+      parsePositiveInt,
+    )
     .option("--account <name>", "owner of the comment; default: the token's account")
-    .option("--recover-lock", "remove the lock that a killed job with this option has left")
+    .option("--recover-lock", "remove the lock of a killed job, if that job also had this option")
     .action(async (options: string[], flags: Omit<ApplyFlags, "directory" | "stack">) => {
       const { applyCommand } = await import("../../operations/deploy/apply.js");
       const { target, args } = await sharedWith(options);
@@ -58,7 +66,7 @@ export function addReviewCommands(
   program
     .command("queue")
     .description("on Gitea or Forgejo, wait until earlier jobs of these workflows have ended")
-    .argument("<workflows...>", "names of their files, including that of this job")
+    .argument("<workflows...>", "the file names of the workflows, including this job's own")
     .option("--same-ref", "wait only for jobs of the same pull request or branch")
     .action(async (workflows: string[], flags: QueueFlags) => {
       const { queue } = await import("../../operations/forge/queue.js");

@@ -9,27 +9,48 @@ import { collectOption, parsePositiveInt } from "./values";
 export function addInitCommand(program: Command, { plain }: CliContext): void {
   program
     .command("init")
-    .description("read NixOS hosts, and write the repository of a site that fits them")
+    .description("inspect your NixOS hosts, and write a site that fits them")
     .argument("[hosts...]", "[USER@]HOST, as for ssh")
     .option("--from-inventory <file>", "import the VMs of an Ansible inventory with microvm_host")
-    .option("-y, --yes", "accept the proposal; never trusts a host key")
-    .option("--cluster", "a Kubernetes cluster; default: if the hosts have room for one")
-    .option("--no-cluster", "only VMs")
-    .option("--gitops", "Flux runs the cluster, with Gitea and storage for its apps")
-    .option("--no-gitops", "only Cilium; the default, but a terminal asks")
+    .option("-y, --yes", "accept the proposal, but no unknown host key")
+    .option("--cluster", "add a Kubernetes cluster; the default if the hosts have room for one")
+    .option("--no-cluster", "create only VMs")
+    .option("--gitops", "deploy apps from Git: add Flux, the Git server Gitea, and storage")
+    .option("--no-gitops", "add only the pod network Cilium; the default if init cannot ask")
     .addOption(
-      new Option("--storage <kind>", "implies --gitops; default: ceph if it can keep two copies")
+      new Option(
+        "--storage <kind>",
+        "the storage for PVCs; implies --gitops. Default: ceph if it can keep two replicas",
+      )
         .choices(["local", "ceph"])
         .implies({ gitops: true }),
     )
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
-    .option("--copies <count>", "a site of throw-away copies; default stack: dev", parsePositiveInt)
+    .option(
+      "--copies <count>",
+      "write a site for this many temporary clusters; default stack: dev",
+      parsePositiveInt,
+    )
     .option("--add", "add the hosts to the existing site")
-    .option("--name <name>", "of the project; default: that of the directory")
-    .option("--operator-key <file>", "may log in to the VMs; default: your own keys", collectOption)
-    .option("--addresses <range>", "for VMs and Services: FIRST-LAST, or ADDRESS/PREFIX")
-    .option("--host-key <fingerprint>", "trust this key, which known_hosts lacks", collectOption)
-    .option("--state-version <release>", "with --manage-system, if /etc/nixos does not have it")
+    .option("--name <name>", "the project's name; default: the directory's name")
+    .option(
+      "--operator-key <file>",
+      "a public SSH key that may log in to the VMs; default: your own keys",
+      collectOption,
+    )
+    .option(
+      "--addresses <range>",
+      "free addresses for VMs and Services: FIRST-LAST, or ADDRESS/PREFIX",
+    )
+    .option(
+      "--host-key <fingerprint>",
+      "trust this host key, although it is not in known_hosts",
+      collectOption,
+    )
+    .option(
+      "--state-version <release>",
+      "the hosts' system.stateVersion; for --manage-system, if /etc/nixos does not state it",
+    )
     .action(async (hosts: string[], flags: Omit<InitFlags, "directory" | "stack">) => {
       // The directory may be missing, and a project in a parent directory is another one.
       const { cwd = ".", stack } = program.opts<{ cwd?: string; stack?: string }>();
@@ -46,7 +67,7 @@ export function addGuestKeyCommand(program: Command, context: CliContext): void 
     .description("keep the SSH host key of a VM as a secret, and print its age recipient")
     .argument("<vms...>", "VMs of the site; a VM without a key gets a new one")
     .option("--ssh", "print the public SSH key instead, as agenix needs it")
-    .option("--from-host", "if the VM has another key than the secret, replace the secret")
+    .option("--from-host", "replace the secret with the key that the VM has now")
     .action(async (vms: string[], flags: { ssh?: boolean; fromHost?: boolean }) => {
       const { guestKeyCommand } = await import("../../operations/machines/guestKey.js");
       const given = await withStack({ ssh: false, fromHost: false, ...flags });
@@ -55,6 +76,17 @@ export function addGuestKeyCommand(program: Command, context: CliContext): void 
 }
 
 export function addCheckCommands(program: Command, { terminal, place, end }: CliContext): void {
+  program
+    .command("doctor")
+    .description("list missing requirements of this machine and of each host, with remedies")
+    .option("--site <file>", "default: the stack's site file")
+    .option("--no-hosts", "check only this machine")
+    .option("--json", "print the result as JSON")
+    .action(async (flags: { site?: string; hosts: boolean; json?: boolean }) => {
+      const { doctorCommand } = await import("../../operations/setup/doctor.js");
+      end(await doctorCommand(terminal, { ...flags, ...place() }));
+    });
+
   program
     .command("validate")
     .description("check the site file, the GitOps tree and the flake; contacts no host")
@@ -66,24 +98,18 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
       const { validateCommand } = await import("../../operations/setup/validate.js");
       end(await validateCommand(terminal, { ...flags, ...place() }));
     });
+}
 
+export function addRenewWorkflowsCommand(
+  program: Command,
+  { terminal, place, end }: CliContext,
+): void {
   program
     .command("renew-workflows")
-    .description("merge the changes of this version into your workflows; your edits stay")
+    .description("update your CI workflows to this version, and keep your edits")
     .action(async () => {
       const { renewWorkflowsCommand } = await import("../../operations/setup/renewWorkflows.js");
       end(await renewWorkflowsCommand(terminal, place().directory));
-    });
-
-  program
-    .command("doctor")
-    .description("list missing requirements of this machine and of each host, with remedies")
-    .option("--site <file>", "default: the stack's site file")
-    .option("--no-hosts", "only this machine")
-    .option("--json", "print the result as JSON")
-    .action(async (flags: { site?: string; hosts: boolean; json?: boolean }) => {
-      const { doctorCommand } = await import("../../operations/setup/doctor.js");
-      end(await doctorCommand(terminal, { ...flags, ...place() }));
     });
 }
 

@@ -155,7 +155,8 @@ function nearest(word: string, known: readonly string[]): string | undefined {
   return best !== undefined && best.distance <= limit ? best.candidate : undefined;
 }
 
-function editDistance(a: string, b: string): number {
+/** How many characters must be added, removed or replaced to turn one word into the other. */
+export function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (const [i, left] of Array.from(a).entries()) {
     const next = [i + 1];

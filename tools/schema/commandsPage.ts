@@ -1,7 +1,7 @@
 /** Generates docs/commands.md from the commands of the CLI. */
 import type { Command } from "commander";
 import { listShownNames } from "../../cli/commandLine/formerNames";
-import { HELP_NOTES, fullCommandName, listHelpExamples } from "../../cli/help";
+import { HELP_NOTES, fullCommandName, listHelpExamples, listVisibleCommands } from "../../cli/help";
 import { makeProgram } from "../../cli/program";
 import { makeStdioTerminal } from "../../operations/terminal/terminal";
 import { page, table } from "./markdown";
@@ -58,14 +58,6 @@ export function commandsPage(): string {
     ...commands.flatMap(section),
   ]);
 }
-
-/** All commands that a help lists, except `help` itself. */
-export const listVisibleCommands = (parent: Command): Command[] =>
-  parent
-    .createHelp()
-    .visibleCommands(parent)
-    .filter((command) => parent.commands.includes(command))
-    .flatMap((command) => [command, ...listVisibleCommands(command)]);
 
 function section(command: Command): string[] {
   const name = fullCommandName(command);

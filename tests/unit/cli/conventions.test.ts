@@ -1,11 +1,11 @@
 /** What holds for all commands, and the pattern of the commands for data. */
 import { messageWithRemedy } from "../../../operations/terminal/errors";
-import { fullCommandName, listHelpExamples } from "../../../cli/help";
+import { fullCommandName, listHelpExamples, listVisibleCommands } from "../../../cli/help";
 import { makeProgram } from "../../../cli/program";
 import { makeStdioTerminal } from "../../../operations/terminal/terminal";
 import { withCliTarget } from "../../../operations/terminal/advice";
 import { withoutCommandMarks } from "../../../contract/commands";
-import { commandsPage, listVisibleCommands } from "../../../tools/schema/commandsPage";
+import { commandsPage } from "../../../tools/schema/commandsPage";
 import { read } from "../../documents";
 import { parseCommandLine } from "./commandLine";
 
