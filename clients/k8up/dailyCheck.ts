@@ -2,6 +2,12 @@
 import { z } from "zod";
 import { ONE_PAGE } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { withoutResticRetry } from "./resticErrors";
+
+/** backup-store.sh says "store": a new text there would change the system of each controller. */
+const scriptError = z
+  .string()
+  .transform((text) => withoutResticRetry(text).replace(/\b(the|a) store\b/, "$1 bucket"));
 
 export const BACKUP_CHECK_JOB = "backup-check";
 export const BACKUP_JOBS_API = "/apis/batch/v1/namespaces/k8up";
@@ -46,7 +52,7 @@ const checkFault = z.object({
       other: z.object({ snapshot: z.hex(), time: z.iso.datetime(), isLater: z.boolean() }),
     })
     .optional(),
-  cause: z.string(),
+  cause: scriptError,
 });
 export type BackupCheckFault = z.infer<typeof checkFault>;
 
@@ -65,7 +71,7 @@ export type BackupCheckResult = z.infer<typeof checkResult>;
 const upload = z.object({
   time: z.string(),
   name: z.string(),
-  fault: z.string(),
+  fault: scriptError,
   pruneFault: z.string().optional(),
 });
 export type ClusterBackupUpload = z.infer<typeof upload>;

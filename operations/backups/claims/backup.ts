@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
+import { resticRepository } from "../../../clients/k8up/backends";
 import {
   EXCLUDED_AS_DELETED,
   K8UP_API,
@@ -11,6 +12,7 @@ import {
   parseK8upRun,
 } from "../../../clients/k8up/objects";
 import type { BackupSchedule } from "../../../clients/k8up/objects";
+import { adviseOnRejectedKeys, adviseOnResticLock } from "../../../clients/k8up/resticErrors";
 import { ifNotFound } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { podApiPath } from "../../../clients/kube/podPaths";
@@ -69,7 +71,7 @@ export async function backUpNamespace(
     new ProviderError(
       "operation",
       `${doing} failed: ${cause}`,
-      "Correct that, and repeat the command.",
+      adviseOnFailedBackup(cause, schedule),
     );
   await letDeletedClaimsGo(work, namespace);
   call.status(doing);
@@ -115,6 +117,10 @@ export async function backUpNamespace(
     return new PollAgain(failure("timed out"));
   });
 }
+
+export const adviseOnFailedBackup = (cause: string, { backend }: BackupSchedule): string =>
+  adviseOnResticLock(cause, resticRepository(backend) ?? "REPOSITORY") ??
+  `${adviseOnRejectedKeys(cause) ?? "Correct that."} Then repeat the command.`;
 
 const runningJob = z.object({ ready: z.number().positive() });
 

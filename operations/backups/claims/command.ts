@@ -34,7 +34,7 @@ import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import { printJson } from "../../terminal/terminal";
 import type { JsonFlag, Terminal } from "../../terminal/terminal";
-import { backUpNamespace, selectBackupSchedules } from "./backup";
+import { adviseOnFailedBackup, backUpNamespace, selectBackupSchedules } from "./backup";
 import { runDailyCheck } from "./check";
 import { acceptClaimVolume, listBackupsOfClaim, planClaimRestore } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
@@ -128,7 +128,7 @@ export async function backUpClaimsAndReport(
     terminal.note(
       cause !== undefined || lastFailure !== undefined
         ? `error: ${claim} has no complete new backup: ${cause ?? "restic has failed"}\n` +
-            "Repeat the command when that is resolved."
+            adviseOnFailedBackup(cause ?? "", schedule)
         : `error: K8up lists no new backup of ${claim}. It skips a PVC that is neither ` +
             `ReadWriteOnce nor ReadWriteMany. ${EXCLUDE_CLAIM_REMEDY}`,
     );

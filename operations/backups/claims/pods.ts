@@ -2,6 +2,7 @@
 import { z } from "zod";
 import type { Call } from "../../../clients/host/operation";
 import { K8UP_JOB } from "../../../clients/k8up/objects";
+import { withoutResticRetry } from "../../../clients/k8up/resticErrors";
 import { ApiFailure } from "../../../clients/kube/failure";
 import { isConditionTrue } from "../../../clients/kube/objectClient";
 import type {
@@ -86,6 +87,22 @@ const RESTORE_PASS = /^restoring$/m;
 const PLAIN_ERROR =
   /(Fatal: |repository is already locked)[^\n\t]*|[^\n\t]*(returned|ignoring) error[^\n\t]*/;
 
+/** The first line of restic's first error, in a log of K8up or of claim-restic.sh. */
+export function findResticError(log: string): string | undefined {
+  const lines = (log.split(RESTORE_PASS).at(-1) ?? "").split("\n").map(unquoteK8upLine);
+  const [first] = lines.flatMap((line) => fromJson(resticError, line) ?? []);
+  const fault = first?.message ?? PLAIN_ERROR.exec(lines.join("\n"))?.[0];
+  return fault === undefined ? undefined : withoutResticRetry(fault.replace(/\n[^]*/, ""));
+}
+
+/** K8up logs a line of restic as the last column, either as it is or as a field of an object. */
+function unquoteK8upLine(line: string): string {
+  const last = line.split("\t").at(-1) ?? "";
+  if (fromJson(resticError, last) !== undefined) return last;
+  const fields = Object.values(fromJson(z.record(z.string(), z.string()), last) ?? {});
+  return fields.find((field) => PLAIN_ERROR.test(field)) ?? line;
+}
+
 /**
  * Why the pod has not succeeded: an error of restic, or what Kubernetes reports. Empty if it runs
  * without an error.
@@ -94,10 +111,8 @@ export async function explainResticPod(objects: KubeRestClient, pod: KubeObject)
   // A container that has just restarted has not failed yet.
   for (const previous of ["false", "true"]) {
     const log = await readPodLog(objects, pod, `tailLines=200&previous=${previous}`);
-    const ofLastPass = log.split(RESTORE_PASS).at(-1) ?? "";
-    const errors = ofLastPass.split("\n").flatMap((line) => fromJson(resticError, line) ?? []);
-    const fault = errors[0]?.message ?? PLAIN_ERROR.exec(ofLastPass)?.[0].replace(/(\\?"})+$/, "");
-    if (fault !== undefined) return fault.replace(/\n[^]*/, "");
+    const fault = findResticError(log);
+    if (fault !== undefined) return fault;
   }
   if (isConditionTrue(pod, "Ready")) return "";
   return mainCauseOfPod(pod, await listWarningEvents(objects, pod.metadata.namespace));

@@ -6,17 +6,16 @@
 import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { ProviderError, hasReason } from "../../../base/errors";
-import { printableShellWord } from "../../../base/shell";
 import { DAY_MS, PollAgain, poll, within } from "../../../base/wait";
 import { claimPathInSnapshot } from "../../../clients/k8up/objects";
 import { readClaimRecords, resticSnapshotList } from "../../../clients/k8up/receipts";
 import type { ClaimSnapshot, ListedSnapshot } from "../../../clients/k8up/receipts";
+import { adviseOnRejectedKeys, adviseResticCommand } from "../../../clients/k8up/resticErrors";
 import { ApiFailure, isApiOutage, isConflict } from "../../../clients/kube/failure";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../../clients/kube/volumes";
-import { ownCommand } from "../../../contract/commands";
 import { fromJson } from "../../../contract/json";
 import { placeOnAnyNode } from "./placement";
 import type { ResticPlacement } from "./placement";
@@ -156,9 +155,7 @@ const DAMAGED_INDEX = /<index\/\w+>|Unknown blob|not found in repository/;
 
 const repairIndexRemedy = ({ repository }: ResticAccess): string =>
   "The index of the repository may be damaged. The PVC is unchanged. Rebuild the index, " +
-  "with the keys of the bucket in your environment, and repeat the command:\n" +
-  `    restic -r ${printableShellWord(repository)} repair index\n` +
-  `  For its password:\n    ${ownCommand("pvc password")}`;
+  `and repeat the command.\n  ${adviseResticCommand(repository, "repair index")}`;
 
 interface PodTask {
   namespace: string;
@@ -237,15 +234,18 @@ const otherCommandError = (doing: string): ProviderError =>
     "Unless another command restores this PVC, repeat the command.",
   );
 
+function adviseOnCause(cause: string): string {
+  const keys = adviseOnRejectedKeys(cause);
+  return keys === undefined ? REPEAT : `The PVC is unchanged. ${keys} Then repeat the command.`;
+}
+
 /** Returns the pod when it has succeeded or failed. */
 function awaitEnd(work: ClaimWork, started: KubeObject, doing: string): Promise<KubeObject> {
   const { objects, call, podStartMs } = work;
-  const timedOut = async (pod: KubeObject): Promise<Error> =>
-    new ProviderError(
-      "deadline",
-      `timed out ${doing}: ${(await explainResticPod(objects, pod)) || "its pod still runs"}`,
-      REPEAT,
-    );
+  const timedOut = async (pod: KubeObject): Promise<Error> => {
+    const cause = (await explainResticPod(objects, pod)) || "its pod still runs";
+    return new ProviderError("deadline", `timed out ${doing}: ${cause}`, adviseOnCause(cause));
+  };
   return poll(
     { ...call, name: doing, pauseMs: ({ count }) => Math.min(50 * count, 2000) },
     async ({ count, waitedMs }) => {
@@ -272,5 +272,5 @@ async function readOutput(
     return (await objects.getText(`${podApiPath(pod)}/log`)).split("\n");
   }
   const cause = await explainResticPod(objects, pod);
-  throw new ProviderError("operation", `${doing} failed: ${cause}`, REPEAT);
+  throw new ProviderError("operation", `${doing} failed: ${cause}`, adviseOnCause(cause));
 }

@@ -6,6 +6,7 @@ import { findProgram } from "../../../base/programs";
 import { parseBackupSchedule } from "../../../clients/k8up/objects";
 import { resticSnapshotList } from "../../../clients/k8up/receipts";
 import type { StoredSnapshot } from "../../../clients/k8up/receipts";
+import { withoutResticRetry } from "../../../clients/k8up/resticErrors";
 import { STORE_CERTIFICATES, describeStoreAccess } from "../../../clients/k8up/storeAccess";
 import type { StoreAccess, StoreCredential } from "../../../clients/k8up/storeAccess";
 import { textAt } from "../../../gitops/tree/json";
@@ -82,6 +83,7 @@ export const resticCause = (stderr: string): string =>
   stderr
     .replace(/.*signal .* received[^]*/, "")
     .split("\n")
+    .map(withoutResticRetry)
     .find((line) => line.trim()) ?? "the bucket does not answer";
 
 /** Reads a repository, and takes no lock in it. */

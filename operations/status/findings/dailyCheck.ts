@@ -3,6 +3,7 @@ import { knownValue } from "../../../base/reading";
 import { BACKUP_GRACE_MS, nextScheduledRun } from "../../../clients/k8up/cron";
 import type { BackupCheckFault, BackupCronJob } from "../../../clients/k8up/dailyCheck";
 import { formatSnapshotTime } from "../../../clients/k8up/history";
+import { adviseOnRejectedKeys } from "../../../clients/k8up/resticErrors";
 import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import { explainSkippedClaim, explainUnboundClaim } from "./claimBackups";
@@ -13,6 +14,8 @@ import { listOpenCheckFaults } from "./superseded";
 import { explainSecondWriter, explainTwoLines } from "./twoLines";
 
 const CHECK = "check of the backups";
+/** Only JSON shows this `object`, and monitors may select by it. So it keeps the former word. */
+const BUCKET = "store of the backups";
 const AGAIN = `Then check again: ${ownCommand("pvc check")}`;
 const LOG = "For its log: kubectl -n k8up logs -l app.kubernetes.io/name=backup-check";
 
@@ -62,9 +65,10 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
     case "store":
       return asFault(
         "backup",
-        "store of the backups",
+        BUCKET,
         `The daily check cannot open the bucket: ${cause}`,
-        "Check its server. Change its keys with sops, in credentials.sops.yaml, and run up.",
+        adviseOnRejectedKeys(cause) ??
+          "Check its server. Change its keys with sops, in credentials.sops.yaml, and run up.",
         AGAIN,
       );
     case "cluster":
@@ -133,7 +137,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
     case "wiped":
       return asFault(
         "backup",
-        "store of the backups",
+        BUCKET,
         `A repository was wiped or replaced, so its earlier backups are gone: ${cause}`,
         "Bring it back on the bucket's server. Or accept the loss:",
         "kubectl -n k8up delete configmap backup-check-result",
@@ -142,7 +146,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
     case "damaged":
       return asFault(
         "backup",
-        "store of the backups",
+        BUCKET,
         `A backup is damaged, or cannot be read back: ${cause}`,
         `Repair it with restic: ${CLAIM_BACKUPS_PAGE}#repair-a-damaged-repository`,
         AGAIN,

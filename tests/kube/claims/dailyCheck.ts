@@ -259,7 +259,7 @@ export function testDailyCheck() {
   test("wrong keys of the store are named once", async () => {
     await applyCronJob(1, 5);
     await setCredentials({ AWS_SECRET_ACCESS_KEY: "wrong" });
-    await expectAlarm(/cannot open the bucket.*signature/);
+    await expectAlarm(/cannot open the bucket: The request signature[^]*AWS_SECRET_ACCESS_KEY/);
     await setCredentials();
     await applyCronJob(1);
   });
@@ -271,7 +271,7 @@ export function testDailyCheck() {
     await applyCronJob(1, 1);
     await setSettings({ repository: `rest:http://127.0.0.1:${port}/silent` });
     expect(await expectClaims("check", 5)).toContain(
-      "open the bucket: the store does not answer\n",
+      "open the bucket: the bucket does not answer\n",
     );
     await setSettings(data);
     await applyCronJob(1);

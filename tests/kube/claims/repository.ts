@@ -105,8 +105,12 @@ export function testRepository() {
       gid: 71,
       mode: 0o40750,
     });
-    expect(await space.backUp(1)).toContain("repository is already locked exclusively");
+    const refusal = await space.backUp(1);
+    expect(refusal).toMatch(/repository is already locked exclusively by .*GID \d+\)\n/);
     await backups.storage.delete(space.k8upPath("backups"));
+    const [, unlock = "missing"] = /restic -r \S+stale-lock\S* (.*)/.exec(refusal) ?? [];
+    await space.sh(`restic ${unlock}`);
+    expect(await space.backUp()).toContain("stale-lock/data is backed up");
   });
 
   test.concurrent("two first backups at once make one repository", async () => {
