@@ -50,6 +50,7 @@ export function openStackCluster(
   if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
   const context = {
     ...stackHosts.context(urn, (text) => terminal.note(text)),
+    ...(terminal.step && { status: terminal.step }),
     deadline: Date.now() + WORK_SECONDS * 1000,
     workSeconds: WORK_SECONDS,
   };

@@ -3,7 +3,7 @@ import { styleText } from "node:util";
 import { printableLines } from "../../base/printable";
 import { withoutCommandMarks } from "../../contract/commands";
 import { addStackToCommands, withCliTarget } from "./advice";
-import { fitLine } from "./display";
+import { draw, fitLine } from "./display";
 import type { TtyScreen } from "./display";
 import { isJsonOutput } from "./wrap";
 
@@ -14,6 +14,8 @@ export interface Terminal {
   print(text: string): void;
   /** About the run itself: not part of the result. */
   note(text: string): void;
+  /** Takes the steps of work on a cluster. Absent: each is a note. */
+  step?: (text: string) => void;
   /** Colored if stdout is a terminal that shows colors. */
   paint(style: Style, text: string): string;
   /** Tells what is done for as long as it takes, if that is more than a second. */
@@ -82,6 +84,21 @@ export const silentTerminal = (terminal: Terminal): Terminal => ({
   note: () => undefined,
   during: (_, work) => work(),
 });
+
+/** Runs work whose steps replace each other on a screen, so that only its results stay. */
+export async function withFleetingSteps<T>(
+  terminal: Terminal,
+  work: (terminal: Terminal) => Promise<T>,
+): Promise<T> {
+  const { screen } = terminal;
+  if (screen === undefined) return work(terminal);
+  const step = (text: string): void => draw(screen, [], [fitLine(text, screen)]);
+  const print = (text: string): void => {
+    step("");
+    terminal.print(text);
+  };
+  return work({ ...terminal, step, print }).finally(() => step(""));
+}
 
 export interface JsonFlag {
   json?: boolean;

@@ -51,7 +51,9 @@ function describeCoverage(added: BackupsInTree): string[] {
     ];
   }
   const later =
-    scope === "all" ? "up adds new namespaces." : "Others get none until you name them with -n.";
+    scope === "all"
+      ? "Those of new apps will too."
+      : "Others get none until you name them with -n.";
   return [
     ...(repository === undefined ? [] : [`The backups go to ${repository}`]),
     `${present} ${later}`,

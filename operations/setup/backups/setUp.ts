@@ -10,7 +10,6 @@ import { ownCommand } from "../../../contract/commands";
 import { FLUX_NAMESPACE } from "../../../contract/gitops";
 import { backupFilePaths, withClusterBackups } from "../../../site/gitops/backups";
 import { backUpEverything } from "../../backups/all";
-import type { BackupParts } from "../../backups/all";
 import { claimsCheckCommand } from "../../backups/claims/command";
 import { upCommand } from "../../deploy/up";
 import { openSiteForBaseline } from "../../ending/baseline";
@@ -21,6 +20,7 @@ import { withClusterApi } from "../../stack/releasedVolumes";
 import { CliError, EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
+import { withFleetingSteps } from "../../terminal/terminal";
 import type { Terminal } from "../../terminal/terminal";
 import { describeAddedBackups, describeCommit, describeFinishedSetUp } from "./report";
 import { readPingUrl } from "./secrets";
@@ -58,8 +58,7 @@ export async function backupSetUpCommand(
   const steps: (() => Promise<ExitCode>)[] = [
     () => upCommand(terminal, { ...flags, yes, asStep }, []),
     () => awaitFlux(terminal, flags, added),
-    () => backUpEverything(terminal, flags, partsToBackUp(added)),
-    ...(added.hasCheck ? [() => claimsCheckCommand(terminal, flags)] : []),
+    () => withFleetingSteps(terminal, (brief) => backUpAndCheck(brief, flags, added)),
   ];
   for (const step of steps) {
     const code = await step().catch((error: unknown) => noteFailure(terminal, error));
@@ -83,10 +82,15 @@ function noteFailure(terminal: Terminal, error: unknown): ExitCode {
 const readListFile = ({ tree }: BackupsInTree): string =>
   readFileSync(backupFilePaths(tree).list, "utf8");
 
-const partsToBackUp = (added: BackupsInTree): BackupParts => ({
-  cluster: withClusterBackups(added.site).cluster?.backup !== undefined,
-  claims: added.namespaces.length > 0,
-});
+async function backUpAndCheck(
+  terminal: Terminal,
+  flags: StackFlags,
+  { site, namespaces, hasCheck }: BackupsInTree,
+): Promise<ExitCode> {
+  const cluster = withClusterBackups(site).cluster?.backup !== undefined;
+  const code = await backUpEverything(terminal, flags, { cluster, claims: namespaces.length > 0 });
+  return code === EXIT.done && hasCheck ? claimsCheckCommand(terminal, flags) : code;
+}
 
 /** Waits until each Kustomization of the backups has applied the commit that the root has. */
 async function awaitFlux(

@@ -4,8 +4,12 @@
  * so the wait never fails.
  */
 import { endsInTime, within } from "../../../base/wait";
+import { REQUESTED_AT, isRequested, kustomizationPath } from "../../../clients/flux/fluxObjects";
+import { isAtHealthCheck } from "../../../clients/flux/health";
+import type { Trouble } from "../../../clients/flux/health";
 import { readFlux, sourceTitle, fluxObjectTitle } from "../../../clients/flux/view";
 import type { FluxView, Part } from "../../../clients/flux/view";
+import type { ObjectApi } from "../../../clients/kube/objectClient";
 import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
@@ -18,6 +22,8 @@ const GROUP = "kustomize.toolkit.fluxcd.io";
 const NAMED = 5;
 /** Enough to see a failure. A tree asks for a longer wait with `wait: true`. */
 const NESTED_SECONDS = 30;
+/** A chart makes its namespace only after its download. */
+const NAMESPACE_SECONDS = 90;
 
 const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   labels[`${GROUP}/name`] &&
@@ -30,12 +36,15 @@ export async function awaitFluxChildren(
   root: string,
 ): Promise<void> {
   const cluster = context.pool.cluster();
+  const retry = {
+    requestedAt: new Date().toISOString(),
+    deadline: within(context, NAMESPACE_SECONDS).deadline,
+  };
   const wait = (limit: PodWaitLimit, isAwaited: (part: Part) => boolean): Promise<void> => {
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
-        const view = await readFlux(api, ["GitRepository", "Kustomization"]);
-        const left = unfinished(view, root, isAwaited);
+        const left = await listUnfinishedChildren(api, root, isAwaited, retry);
         return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
       },
     };
@@ -48,15 +57,62 @@ export async function awaitFluxChildren(
   await endsInTime(wait(brief, (part) => parentOf(part) !== undefined));
 }
 
-/** Empty also if waiting is useless: one has failed, or Flux works on none. Pure. */
-function unfinished(view: FluxView, root: string, isAwaited: (part: Part) => boolean): string[] {
+interface Retry {
+  /** Marks our request for another attempt. */
+  requestedAt: string;
+  /** Until then, a missing namespace may appear although no Kustomization is at work. */
+  deadline: number;
+}
+
+/** Empty also if waiting is useless: one has failed, or Flux works on none. */
+export async function listUnfinishedChildren(
+  api: ObjectApi,
+  root: string,
+  isAwaited: (part: Part) => boolean,
+  retry: Retry,
+): Promise<string[]> {
+  const view = await readFlux(api, ["GitRepository", "Kustomization"]);
   const top = view.get(root);
-  const troubles = fluxTroublesOfRun(view);
-  if (top === undefined || !troubles.some(({ state }) => state === "pending")) return [];
+  if (top === undefined) return [];
   const awaited = [...view.values()]
     .filter((one) => !one.spec.suspend && sourceTitle(one) === sourceTitle(top) && isAwaited(one))
     .map(fluxObjectTitle);
+  const troubles = await Promise.all(
+    fluxTroublesOfRun(view).map(async (one) =>
+      awaited.includes(one.title) ? retryIfEarly(api, view, one, retry) : one,
+    ),
+  );
+  if (!troubles.some(({ state }) => state === "pending")) return [];
   const left = troubles.filter(({ title }) => awaited.includes(title));
   if (left.some(({ state }) => state === "failing")) return [];
   return left.map(({ title, what }) => `${title} ${what}`);
+}
+
+/**
+ * Gives a new Kustomization a second attempt once its target namespace exists. It can start before
+ * another one, or a chart, has made that namespace. The backups of a new app often do.
+ */
+async function retryIfEarly(
+  api: ObjectApi,
+  view: FluxView,
+  trouble: Trouble,
+  { requestedAt, deadline }: Retry,
+): Promise<Trouble> {
+  const part = view.get(trouble.title);
+  if (part === undefined || trouble.state !== "failing" || isAtHealthCheck(part, view))
+    return trouble;
+  const { metadata, spec, status } = part;
+  const target = spec["targetNamespace"];
+  const hasHadChance =
+    status.lastAppliedRevision !== "" || status.lastHandledReconcileAt === requestedAt;
+  if (typeof target !== "string" || hasHadChance) return trouble;
+  if ((await api.get(`/api/v1/namespaces/${encodeURIComponent(target)}`)) === undefined) {
+    const state = Date.now() < deadline ? "pending" : "blocked";
+    return { ...trouble, state, what: "waits for its namespace" };
+  }
+  if (!isRequested(part, requestedAt)) {
+    const request = { metadata: { annotations: { [REQUESTED_AT]: requestedAt } } };
+    await api.patch(kustomizationPath(metadata.namespace, metadata.name), request);
+  }
+  return { ...trouble, state: "pending", what: "tries again" };
 }

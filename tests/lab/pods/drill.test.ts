@@ -34,8 +34,8 @@ const CLAIMS = ["shop/data", "shop/data-archive", "hello/visits"];
 const AT_FIRST = { "vms.kc1.hypervisor": "hv2" };
 const MORE_MEMORY = { ...AT_FIRST, "vms.kw2.memory": "256MiB" };
 const OUTSIDE_CI = ["CI=", "GITHUB_SHA=", "GITHUB_EVENT_PATH="];
-/** What a terminal shows besides stdout: the question, and the finished steps of the run. */
-const LINES_OF_RUN = 6;
+/** What a terminal shows besides stdout: the question, and the last line of the run. */
+const LINES_OF_RUN = 2;
 
 const site = new PodSite();
 site.use();
@@ -145,7 +145,7 @@ test("one up deploys edits, and gives backups to a chart in a new namespace", as
   expect(await resultOf("pvc", "backup", "wiki")).toContain("wiki/wiki is backed up");
   await inWiki("echo unsaved >/data/text");
   expect(stdout).toContain("is deployed");
-  const lines = stdout.split("\n").filter((line) => /back ?up/i.test(line));
+  const lines = stdout.split("\n").filter((line) => /Back up|backups/.test(line));
   expectScreen("docs/backups.md", "new-app", lines.join("\n"));
 });
 
