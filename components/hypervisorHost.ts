@@ -30,7 +30,7 @@ export interface HypervisorHostArgs {
   serviceAddresses?: string[] | undefined;
   /** The virtual IP of the API. It must not be in the range of another stack there. */
   virtualIp?: string | undefined;
-  /** Default: a lasting stack, whose data stays after a destroy. */
+  /** Default: a permanent stack, whose data stays after a destroy. */
   lifetime?: StackLifetimeInputs | undefined;
   /** What the flake builds for it, if the site manages its system. */
   system?: HypervisorSystem | undefined;

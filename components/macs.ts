@@ -14,8 +14,8 @@ import { hasDerivedVolumeLabels, withSavedVolumeLabels } from "./volumeLabels";
  * a new VM gets one that derives from the names of the project, the stack and the VM. Rejects with
  * a RunError if the state cannot be read, or if a stated MAC is that of such a deployed VM.
  * Likewise, a deployed volume without `label` keeps its label. Also rejects if a deployed stack
- * would become a copy, or the reverse. It is required before `evaluateSite` if a VM has no `mac` or
- * was renamed; `siteArgs` calls it.
+ * would become a temporary cluster, or the reverse. It is required before `evaluateSite` if a VM
+ * has no `mac` or was renamed; `siteArgs` calls it.
  */
 export async function withStackMacs(model: SiteModel): Promise<SiteModel> {
   if (!model.vms.some(({ isMacDerived }) => isMacDerived)) {

@@ -145,7 +145,7 @@ export class Site extends pulumi.ComponentResource {
     );
   }
 
-  /** The VM of that name. In a copy of a site, the name in the site file works too. */
+  /** The VM of that name. In a temporary cluster, the name in the site file works too. */
   getVm(name: string): MicroVm {
     const { machines, model } = this.#parts;
     const inCopy = model.vms.find(({ nameInSite }) => nameInSite === name)?.name;

@@ -72,7 +72,7 @@ export interface GitOpsArgs {
   };
   /** The site stops the API. Default: false. */
   isStopped?: boolean;
-  /** The stack is a copy of a site. Default: false. */
+  /** The stack is a temporary cluster. Default: false. */
   isCopy?: boolean;
   /** The K0sCluster. */
   resource: pulumi.Resource & Record<"caFingerprint" | "kubeconfig", pulumi.Output<string>>;

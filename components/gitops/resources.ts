@@ -43,7 +43,7 @@ export class FluxWatch extends resourceClass("FluxWatch")<Args<"FluxWatch">> {}
 /** The addresses of Services, for a site without a GitOps tree. */
 export class LoadBalancer extends resourceClass("LoadBalancer")<Args<"LoadBalancer">> {}
 
-/** The volume of each claim outlives that claim. */
+/** The volume of each PVC outlives that PVC. */
 export class VolumeRetention extends resourceClass("VolumeRetention")<Args<"VolumeRetention">> {}
 
 export type SeedArgs = ResourceArgs<

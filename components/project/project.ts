@@ -64,8 +64,8 @@ export function projectDirectory(): string {
 /**
  * Reads the site file at `file`, relative to the project. Default: `site` in the stack
  * configuration, or else the stack's file in stacks/. Throws a RunError with all faults of the
- * file, or with the keys in it that are still our examples. For the stack of a copy, it returns
- * that copy.
+ * file, or with the keys in it that are still our examples. For the stack of a temporary cluster,
+ * it returns the site of that cluster.
  */
 export function loadSite(file?: string): SiteModel {
   const model = readSiteInProgram(findSite(file), { refusesExamples: true });
