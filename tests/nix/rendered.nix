@@ -176,17 +176,25 @@ let
   machine =
     name: config:
     let
-      unit = config.systemd.network.networks."10-site";
+      inherit (config.systemd.network) networks netdevs;
+      inherit (config.networking) nftables;
+      unit = networks."10-site";
+      card = unit // {
+        matchConfig.Name = "host0";
+        linkConfig = unit.linkConfig // {
+          inherit (unit.matchConfig) MACAddress;
+        };
+      };
+      table = name: with nftables.tables.${name}; "table ${family} ${name} {\n${content}}\n";
     in
     {
-      unit = network (
-        unit
-        // {
-          matchConfig.Name = "host0";
-          linkConfig = unit.linkConfig // {
-            inherit (unit.matchConfig) MACAddress;
-          };
-        }
+      unit = network card;
+      # Below /etc, with the units of guestModule.
+      network =
+        filesOf "network" network (networks // { "10-site" = card; })
+        // filesOf "netdev" netdev netdevs;
+      tables = lib.optionalString nftables.enable (
+        lib.concatMapStringsSep "" table (attrNames nftables.tables)
       );
       tap = (builtins.head config.microvm.interfaces).id;
       tapUp = config.microvm.binScripts.tap-up or "";

@@ -1,6 +1,6 @@
 /** The mirrors of k0s-node, and the image cache of virtualization. */
 import { IMAGE_CACHE_PORTS } from "../../../operations/setup/init/imageCache";
-import { read } from "../../documents";
+import { blocks, read, section } from "../../documents";
 import { complaint, edited, evaluate } from "../nix";
 
 describe("mirrors", () => {
@@ -30,6 +30,16 @@ describe("mirrors", () => {
       [expect.stringContaining("replaces the mirrors of docker.io")],
       [],
     ]);
+  });
+
+  test("accept the manual's CA of a registry, which is where containerd looks for it", () => {
+    const [lines = ""] = blocks(section("docs/images.md", "A registry with its own CA"), "nix");
+    const module = `{ ${lines.replace("builtins.readFile ./registry-ca.crt", '"PEM"')} }`;
+    const file = (path: string): string => `c.environment.etc."k0s/containerd.d/${path}".text`;
+    const isSame = `(${file("registry-ca.toml")} == ${file("pulumi-microvm-mirrors.toml")})`;
+    const ca = file("certs.d/registry.example.org:5000/ca.crt");
+    const found = ofWorker(`[ ${isSame} ${ca} c.warnings (t.failing c) ]`, module);
+    expect(found).toEqual([true, "PEM", [], []]);
   });
 
   test("accept the plugin_config_path of NRI", () => {
