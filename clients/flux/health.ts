@@ -153,6 +153,10 @@ function remedyOf(part: Part, cause: string): string {
   if (cause.startsWith("HealthCheckFailed")) {
     return `Repair the objects that are not ready. This names them: ${events(part)}`;
   }
+  const target = part.spec["targetNamespace"];
+  if (typeof target === "string" && cause.includes(`namespaces "${target}" not found`)) {
+    return "Add its targetNamespace to the tree, or remove this Kustomization, and commit.";
+  }
   const path = printable(part.spec.path || "./");
   return `Correct it or the files in ${path}, and commit. For another cause, run ${retry}.`;
 }

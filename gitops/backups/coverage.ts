@@ -5,15 +5,14 @@
  * namespace a Schedule. If the backups are for all apps, `up` commits one, and plans again:
  * operations/setup/backups/newApps.ts. Each other run shows the warning.
  */
-import { secretMasker } from "../../base/secretMask";
 import { CLAIM_BACKUPS_DIRECTORY, BACKUP_SCOPE } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import type { FluxAction, FluxPlan } from "../../contract/fluxPlan";
 import type { BackupMismatch } from "../../contract/notices";
 import { list } from "../../contract/plural";
 import type { ResolvedSeed } from "../seeds";
-import { textAt } from "../tree/json";
-import { apiGroup, isKustomization, objectLabel } from "../tree/objects";
+import { dig, textAt } from "../tree/json";
+import { apiGroup, isKustomization, isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import type { FluxTree } from "../tree/walk";
 import {
@@ -40,13 +39,14 @@ export async function findBackupMismatches(question: CoverageQuestion): Promise<
   const { scope, listed } = backups;
   const created = plannedObjects(plan, "create");
   const deleted = plannedObjects(plan, "delete");
-  const covered = [...listed, ...tree.objects.filter(isSchedule).map((one) => one.namespace)];
+  const covered = [...listed, ...(await findScheduledNamespaces(tree.objects))];
   const withData = await findNamespacesWithData(tree.objects, seeds);
 
   const missing: string[] = [];
   const restricted: string[] = [];
   for (const [namespace, makers] of withData) {
-    if (covered.includes(namespace) || isSecretName(tree, namespace)) continue;
+    if (covered.includes(namespace)) continue;
+    if ((await Promise.all(makers.map(hasSecretNamespace))).every(Boolean)) continue;
     // What the owner has left out is named once. After that, `status` names the real PVCs.
     const isNew = makers.some((one) => created.has(objectLabel(one)));
     if ((await podSecurityInTree(tree.objects, namespace)) === "restricted") {
@@ -93,6 +93,7 @@ function describeMissing(
   if (scope !== "") return `${start}, because you have chosen other namespaces.\n${remedy}`;
   return (
     `${start}, because an earlier release has set the backups up.\n` +
+    `  To add only these: ${setUp(namespaces)}\n` +
     `  To back up all apps, also later ones: ${setUp([])}`
   );
 }
@@ -118,8 +119,16 @@ async function readTreeBackups(objects: readonly TreeObject[]): Promise<TreeBack
   return scope === undefined ? undefined : { scope, listed };
 }
 
-const isSchedule = (one: TreeObject): boolean =>
-  one.kind === "Schedule" && apiGroup(one) === "k8up.io";
+/** The user's own Schedules count too. */
+async function findScheduledNamespaces(objects: readonly TreeObject[]): Promise<string[]> {
+  const found: string[] = [];
+  for (const one of objects.filter(({ kind }) => kind === "Schedule")) {
+    if (apiGroup(one) !== "k8up.io") continue;
+    if (one.isEncrypted || dig((await one.read()).object, "spec", "backup"))
+      found.push(one.namespace);
+  }
+  return found;
+}
 
 /** Leaves out what is on hold: a namespace that stays must keep its backups. */
 function plannedObjects(plan: FluxPlan | undefined, wanted: FluxAction): Set<string> {
@@ -132,9 +141,11 @@ function plannedObjects(plan: FluxPlan | undefined, wanted: FluxAction): Set<str
   return new Set(certain.map(({ object }) => object));
 }
 
-/** A name from a secret variable must get into neither a plan nor a commit. */
-function isSecretName({ builds }: FluxTree, name: string): boolean {
-  return [...(builds?.values() ?? [])].some(
-    ({ secrets, secretNames }) => secretMasker(secrets, secretNames)(name) !== name,
+/** Whether the namespace comes from a secret variable. Then no plan or commit may have it. */
+async function hasSecretNamespace({ isEncrypted, read }: TreeObject): Promise<boolean> {
+  if (isEncrypted) return false;
+  const content = await read();
+  return (
+    isSecretAt(content, "metadata", "namespace") || isSecretAt(content, "spec", "targetNamespace")
   );
 }

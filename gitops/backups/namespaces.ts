@@ -16,7 +16,7 @@ import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
 
 export const POD_SECURITY_LABEL = "pod-security.kubernetes.io/enforce";
 
-const OF_PLATFORM = [FLUX_NAMESPACE, "kube-system", "k8up", ""];
+const OF_PLATFORM = [FLUX_NAMESPACE, "kube-system", "k8up"];
 
 export const RESTRICTED_CAUSE = "forbids pods that run as root, and only root can read every file";
 export const RESTRICTED_REMEDY = `Set its label ${POD_SECURITY_LABEL} to baseline.`;
@@ -35,6 +35,7 @@ export async function findNamespacesWithData(
     const object = await readIfPossible(one);
     const namespace = textAt(object, "spec", "targetNamespace") || one.namespace;
     if (OF_PLATFORM.includes(namespace) || ofSeeds.includes(namespace)) continue;
+    if (!NAMESPACE_NAME.test(namespace)) continue;
     const parts =
       one.kind === "StatefulSet" && object
         ? listAt(object, "spec", "volumeClaimTemplates")
@@ -44,6 +45,8 @@ export async function findNamespacesWithData(
   return new Map([...found].sort(([a], [b]) => (a < b ? -1 : 1)));
 }
 
+/** Kubernetes refuses any other name, and it must not get into a command. */
+const NAMESPACE_NAME = /^[a-z0-9][a-z0-9-]{0,62}$/;
 const MAKERS_OF_DATA = ["PersistentVolumeClaim", "StatefulSet", "HelmRelease"];
 
 /** Only the cluster may have the key of an encrypted object. Such an object can have data too. */

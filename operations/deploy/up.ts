@@ -244,6 +244,7 @@ export async function applyPlan(
     for (const line of describeInterruptedMoves(plan.notices, recording.events))
       terminal.note(line);
   }
+  if (run.reminder !== undefined) terminal.note(run.reminder);
   // The command of which this run is a step names itself.
   const next = run.asStep ? "" : ` Continue with: ${ownCommand("up")}`;
   const advice = recording.isCancelled

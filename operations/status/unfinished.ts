@@ -78,25 +78,24 @@ async function ofLastRun(
   deploy: Promise<string>,
 ): Promise<FaultAndRemedy[]> {
   const holder = await findStackLockHolder(flags);
+  const notEnded = {
+    what: "The last run has not ended: it still runs, or it was killed.",
+    remedy: `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand(await deploy)}`,
+  };
   if (holder !== undefined) {
-    return [{ ...NOT_ENDED, remedy: `${NOT_ENDED.remedy}\nThe lock is that of ${holder}.` }];
+    return [{ ...notEnded, remedy: `${notEnded.remedy}\nThe lock is that of ${holder}.` }];
   }
   // A run that was killed has no entry in the history.
-  if (state.isBeingUpdated === true) return [NOT_ENDED];
+  if (state.isBeingUpdated === true) return [notEnded];
   const last = await readLastRun(flags);
   if (last === undefined || last.result === "succeeded") return [];
-  if (last.result !== "failed") return [NOT_ENDED];
+  if (last.result !== "failed") return [notEnded];
   const time = last.startTime.replace(/T(\d\d:\d\d).*/, " $1 UTC");
   const remedy =
     "Unless it was cancelled, correct its cause. " +
     `Then continue with: ${ownCommand(last.command === "up" ? await deploy : last.command)}`;
   return [{ what: `The last ${last.command} failed. It began at ${time}.`, remedy }];
 }
-
-const NOT_ENDED = {
-  what: "The last run has not ended: it still runs, or it was killed.",
-  remedy: `${STACK_LOCK_REMEDY}\nThen continue with: ${ownCommand("up")}`,
-};
 
 interface ReadSite {
   file: string;

@@ -85,14 +85,15 @@ export const silentTerminal = (terminal: Terminal): Terminal => ({
   during: (_, work) => work(),
 });
 
-/** Runs work whose steps replace each other on a screen, so that only its results stay. */
+/** Runs work whose steps replace each other on a screen, so that only results and warnings stay. */
 export async function withFleetingSteps<T>(
   terminal: Terminal,
   work: (terminal: Terminal) => Promise<T>,
 ): Promise<T> {
   const { screen } = terminal;
   if (screen === undefined) return work(terminal);
-  const step = (text: string): void => draw(screen, [], [fitLine(text, screen)]);
+  const step = (text: string): void =>
+    text.startsWith("warning:") ? terminal.note(text) : draw(screen, [], [fitLine(text, screen)]);
   const print = (text: string): void => {
     step("");
     terminal.print(text);

@@ -1,5 +1,6 @@
 /** Lets `up` commit the backups of new namespaces, and remove those of deleted ones. */
 import { gitOutput } from "../../../base/git";
+import { NEW_BUCKET_KEYS } from "../../../contract/fluxPlanText";
 import { readNotices } from "../../../contract/notices";
 import { list } from "../../../contract/plural";
 import { backupFilePaths } from "../../../site/gitops/backups";
@@ -34,6 +35,9 @@ export async function commitBackupsOfNewApps(
     if (!isCommitted) return undefined;
     const commit = await readHead(tree);
     terminal.print(`Committed: ${subject}`);
+    // A plan that could not ask the cluster lacks this line.
+    const hasGaps = readNotices(notices)("flux").some(({ unread }) => unread.length > 0);
+    if (hasGaps && named.length > 0) terminal.print(`${NEW_BUCKET_KEYS}: ${list(named)}`);
     return {
       reminder: `Push the new commit to your Git server: ${subject}`,
       undo: () => undoCommit(terminal, tree, commit),

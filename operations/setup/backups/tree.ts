@@ -137,10 +137,16 @@ export async function addBackupsToTree(
   };
 }
 
-/** The first setup decides. With the list of an earlier release, the first one without names. */
+/**
+ * The first setup decides. The list of an earlier release has no decision. Adding a namespace to it
+ * makes none either, because `status` advises that to any owner.
+ */
 function chooseScope(list: string | undefined, named: readonly string[]): BackupScope | undefined {
-  if (named.length === 0) return recordedScope(list ?? "") ?? "all";
-  return list === undefined ? "listed" : recordedScope(list);
+  const recorded = recordedScope(list ?? "");
+  if (recorded !== undefined || named.length === 0) return recorded ?? "all";
+  const isAddition =
+    list !== undefined && named.some((one) => !listedNamespaces(list).includes(one));
+  return isAddition ? undefined : "listed";
 }
 
 export function requireTree({ gitOps }: SiteModel): { gitOps: GitOpsModel; tree: GitOpsTreeModel } {

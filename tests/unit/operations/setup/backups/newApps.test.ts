@@ -2,7 +2,7 @@
  * `up` for a commit with a new namespace. The tree and Git are real. The stand-in for Pulumi sends
  * what the program finds in that tree. The drill has the real program.
  */
-import { appendFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { withoutCommandMarks } from "../../../../../contract/commands";
 import { NOTICES_FILE_ENV } from "../../../../../contract/notices";
 import { findBackupMismatches } from "../../../../../gitops/backups/coverage";
@@ -111,12 +111,46 @@ test("the list of an earlier release grows only after a setup without names", as
   await add(S3);
   writeFileSync(place(LIST), read(LIST).replace(/ +annotations:\n.*namespaces: all\n/, ""));
   addApp("wiki");
-  expect(await commitWithPlan([NEW_PVC])).toMatch(/earlier release.*\n.* backup setup$/);
+  expect(await commitWithPlan([NEW_PVC])).toMatch(/earlier release[^]* backup setup$/);
   await cli("up", "--yes");
   expect(listed()).toEqual(["shop"]);
   await add();
   expect(listed()).toEqual(["shop", "wiki"]);
   expect(read(LIST)).toContain("pulumi-microvm/namespaces: all");
+});
+
+test("naming a namespace of such a list records the owner's choice", async () => {
+  await add(S3);
+  writeFileSync(place(LIST), read(LIST).replace(/ +annotations:\n.*namespaces: all\n/, ""));
+  addApp("wiki");
+  await add("-n", "shop");
+  await add();
+  expect(listed()).toEqual(["shop"]);
+});
+
+test("a namespace may equal a secret, but one that comes from a secret is not named", async () => {
+  await add(S3);
+  const clusterSecrets = { objectValue: { USER: "nextcloud", PLACE: "hidden" } };
+  const config = { ...JSON.parse(read("config")), "site:clusterSecrets": clusterSecrets };
+  writeFileSync(place("config"), JSON.stringify(config));
+  addApp("nextcloud", { user: "${USER}" });
+  addChart("${PLACE}");
+  addChart("no name");
+  mkdirSync(place("case/tree/apps"));
+  writeFileSync(place("case/tree/apps/all.yaml"), read(APPS));
+  const apps = {
+    apiVersion: "kustomize.toolkit.fluxcd.io/v1",
+    kind: "Kustomization",
+    metadata: { name: "apps", namespace: "flux-system" },
+    spec: {
+      path: "./tree/apps",
+      sourceRef: { kind: "GitRepository", name: "flux-system" },
+      postBuild: { substituteFrom: [{ kind: "Secret", name: "cluster-secrets" }] },
+    },
+  };
+  writeFileSync(place(APPS), kubeYamlDocument(apps));
+  git("add", ".");
+  expect(await commitWithPlan([])).toMatch(/^PVCs in nextcloud get/);
 });
 
 test("a restricted namespace gets no keys until its label allows backups", async () => {
