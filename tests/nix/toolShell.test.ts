@@ -25,6 +25,26 @@ const NIXPKGS = `{
   in { packages = { x86_64-linux = on "x86_64-linux"; aarch64-linux = on "aarch64-linux"; }; };
 }`;
 
+/** Our shell, from a nixpkgs whose Pulumi is too old. */
+const repositoryFlake = (system: string): string => `{
+  outputs = _: let
+    package = name: (${PACKAGE}) "${system}" name "4.2.4" // { version = "4.2.4"; };
+    pkgs = builtins.mapAttrs (_: package) {
+      nodejs = "node"; git = "git"; kubernetes-helm = "helm"; kubectl = "kubectl";
+      fluxcd = "flux"; age = "age"; sops = "sops"; restic = "restic"; openssh = "ssh";
+      cilium-cli = "cilium"; openssl = "openssl"; curl = "curl"; jq = "jq";
+      shellcheck = "shellcheck";
+    };
+    mkShell = settings: derivation (settings // {
+      name = "shell"; system = "${system}"; builder = "/bin/bash"; outputs = [ "out" ];
+      PATH = builtins.concatStringsSep ":" (map (one: "\${one}/bin") settings.packages);
+    });
+  in {
+    devShells.${system}.default =
+      import ./mkDevShell.nix (pkgs // { inherit mkShell; pulumi.version = "3.99.0"; });
+  };
+}`;
+
 let home: string;
 
 function sh(script: string, input = ""): string {
@@ -55,4 +75,23 @@ test.each([
   const local = command.replace(/github:NixOS\/nixpkgs\/[\w.-]+/, `path:${home}/nixpkgs`);
   expect(sh(local, "helm version")).toBe("4.2.4");
   expect(sh("helm version")).toBe("3.20.1");
+});
+
+test("in a new terminal, the guide's nix develop has all tools, and the installed Pulumi", () => {
+  const guide = section("docs/getting-started.md", "In a new terminal");
+  const [enableFlakes = "", develop = ""] = blocks(guide, "sh");
+  sh(`mkdir -p site etc .pulumi/bin && cp ${checkout}/nixos/lib/mkDevShell.nix site`);
+  writeFileSync(join(home, "site", "flake.nix"), repositoryFlake(sh("nix config show system")));
+  writeFileSync(join(home, ".pulumi/bin/pulumi"), "#!/bin/sh\necho 3.259.0", { mode: 0o755 });
+  // Flakes are off, as after an installation. Without a registry, Nix takes the bash on PATH.
+  sh('grep -v experimental "$NIX_CONF_DIR/nix.conf" >etc/nix.conf');
+  sh("echo 'flake-registry =' >>etc/nix.conf");
+  const inNewTerminal = (commands: string[]): string =>
+    sh(`cd site && NIX_CONF_DIR=~/etc ${develop.trim()} --command bash`, commands.join("\n"));
+
+  expect(() => inNewTerminal([])).toThrow("is disabled");
+  sh(enableFlakes);
+  const tools = ["node", "git", "helm", "kubectl", "flux", "age", "sops", "restic"];
+  expect(inNewTerminal(tools).split("\n")).toEqual(tools.map(() => "4.2.4"));
+  expect(inNewTerminal(["pulumi"])).toBe("3.259.0");
 });

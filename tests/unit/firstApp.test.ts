@@ -15,7 +15,7 @@ afterAll(removeTrees);
 
 const PATH = "gitops/clusters/prod";
 const GUIDE = read("docs/first-app.md");
-const [COMMAND = ""] = blocks(GUIDE, "sh").map((block) => block.trim().replace("210", "211"));
+const COMMAND = `${/curl --retry .* http:/.exec(GUIDE)?.[0] ?? ""}//192.0.2.211/`;
 const RANGE = { range: "192.0.2.202-192.0.2.211", addresses: { HELLO_IP: "192.0.2.211" } };
 const WITH_RANGE = {
   "cluster.loadBalancer": RANGE,

@@ -5,7 +5,17 @@ import { checkout } from "../../lab/paths";
 import { blocks, read } from "../documents";
 import { asScreen, expectScreen, readScreens, withoutVaryingParts } from "../screens";
 
-const PAGES = ["backups", "cli", "operations", "recovery", "status", "volumes"];
+const PAGES = [
+  "backups",
+  "cli",
+  "everyday",
+  "first-app",
+  "getting-started",
+  "operations",
+  "recovery",
+  "status",
+  "volumes",
+];
 
 const calls = readdirSync(join(checkout, "tests", "lab"), { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".ts"))
@@ -33,6 +43,7 @@ test.each([
   ["> 9d41e7c3  6 bytes", "> 12345678  8,192 bytes", true],
   ["The pod notes-5d8f7c9b6d-x2k4q", "The pod notes-67b9c44f8-bcdfg", true],
   ["npx pulumi-microvm --stack=lab up", "reading ... 1 s\npulumi-microvm --stack=lab3 up", true],
+  ["2 CPU, kw1 2 vCPU", "16 CPU, kw1 4 vCPU", true],
   ["kw1 on hv1", "kw1 on hv2", false],
   ["1 fault", "2 faults", false],
   ["complete", "complete\nwarning", false],

@@ -9,6 +9,7 @@ import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { FLUX_CLI } from "../../../lab/kubernetes/addOns";
 import { makeSource } from "../../../lab/kubernetes/ensure";
+import { expectScreen } from "../../screens";
 import { soakDescribe } from "../../selection";
 import { awaitBuilt, ok, on } from "../lab";
 import { LIMIT_MS, NewUser } from "./newUser";
@@ -34,6 +35,9 @@ soakDescribe("a new user", () => {
   const user = new NewUser();
   const sh = (...lines: string[]) => ok(user.later(...lines));
 
+  /** The hosts have the memory of this machine. The screens are those of a site with Ceph. */
+  let hasCeph = false;
+
   async function readyReleases(kubeconfig: string) {
     const wait = "wait helmreleases --all -A --for=condition=Ready --timeout=5m";
     const text = await sh(`kubectl --kubeconfig ${kubeconfig} ${wait}`);
@@ -55,7 +59,8 @@ soakDescribe("a new user", () => {
   test("with the step on the hosts, at most six commands lead to Ready HelmReleases", async () => {
     const commands = user.firstCommands;
     expect(commands.length + 1).toBeLessThanOrEqual(6);
-    const text = await ok(user.shell(commands));
+    const { text, stdout } = await user.type(commands);
+    hasCeph = !text.includes("There is no Ceph, because");
     expect(text).toMatch(/^kw\d+ +Ready .*\nkw\d+ +Ready /m);
     const address = /curl .* http:\/\/(198\.18\.[\d.]+)\//.exec(text)?.[1] ?? "no command";
     const wait = "wait -n flux-system kustomization/apps --for=condition=Ready --timeout=5m";
@@ -65,11 +70,16 @@ soakDescribe("a new user", () => {
     expect(applied).toContain(`lbipam.cilium.io/ips: ${address}\n`);
     expect(applied).toContain(`start: ${address}\n`);
     expect(applied).toContain("type: LoadBalancer\n");
-    // The hosts have the memory of this machine.
-    const ceph = text.includes("There is no Ceph, because")
-      ? []
-      : ["ceph-csi-drivers", "rook-ceph", "rook-ceph-cluster"];
+    const ceph = hasCeph ? ["ceph-csi-drivers", "rook-ceph", "rook-ceph-cluster"] : [];
     expect(await readyReleases("kubeconfig")).toEqual(["cilium", "openebs", ...ceph].sort());
+    if (!hasCeph) return;
+    // Between these parts, init names the lab's SSH key, and finds its hosts prepared.
+    const [proposal = "", , next = ""] = stdout("init").split(/^(?=May log in|Keep a copy)/m);
+    expectScreen("docs/getting-started.md", "init", proposal);
+    expectScreen("docs/getting-started.md", "next", next);
+    const [plan = "", ending = ""] = stdout("up").split(/^(?=\S+ is deployed)/m);
+    expectScreen("docs/getting-started.md", "plan", plan);
+    expectScreen("docs/getting-started.md", "deployed", ending);
   });
 
   test("a clone installs without a compilation, and its preview is empty", async () => {
@@ -127,10 +137,11 @@ soakDescribe("a new user", () => {
     const follow = (title: string) => user.follow("docs/first-app.md", title);
     for (const title of ["Add it", "Give it a volume", "Reach it"]) await follow(title);
     await sh("echo '  - files.yaml' >>gitops/apps/kustomization.yaml");
-    const text = await follow("Deploy it");
+    const { text, stdout } = await follow("Deploy it");
     expect(text).toContain("http://198.18.0.210/");
     expect(text).toMatch(/^service\/files +LoadBalancer /m);
-    expect(await follow("Remove it")).toContain("delete Deployment default/files");
+    expect((await follow("Remove it")).text).toContain("delete Deployment default/files");
+    if (hasCeph) expectScreen("docs/first-app.md", "plan", stdout("up"));
   });
 
   const task = (title: string) => user.follow("docs/everyday.md", title);
@@ -139,11 +150,12 @@ soakDescribe("a new user", () => {
     on(host, `find /var/lib/*microvm* ! -type d -path '*${name}*'`);
 
   test("everyday tasks: a worker comes, grows, restarts and goes", async () => {
-    expect(await task("See what runs")).toContain("k0s");
-    await task("Add a worker");
+    expect((await task("See what runs")).text).toContain("k0s");
+    const added = await task("Add a worker");
     expect(await listNodes()).toMatch(/^kw9 +Ready /m);
-    expect(await task("Resize a VM")).toContain("memory 1536MiB -> 3GiB");
-    expect(await task("Restart a VM")).toContain("kw9 runs again");
+    const resized = await task("Resize a VM");
+    expect(resized.text).toContain("memory 1536MiB -> 3GiB");
+    expect((await task("Restart a VM")).text).toContain("kw9 runs again");
     user.editSite((text) => {
       const site = parseDocument(text);
       site.deleteIn(["vms", "kw9"]);
@@ -152,6 +164,9 @@ soakDescribe("a new user", () => {
     expect(await traces("hv1", "kw9")).toContain("var.img");
     await task("Remove a worker");
     expect(await traces("hv1", "kw9")).toBe("");
+    if (!hasCeph) return;
+    expectScreen("docs/everyday.md", "add-worker", added.stdout("up"));
+    expectScreen("docs/everyday.md", "resize", resized.stdout("up"));
   });
 
   test("everyday tasks: a host is drained, and k0s is upgraded", async () => {

@@ -35,6 +35,17 @@ const flake = (microvm: string): string => `{
 const gateway = (verb: "replace" | "del") =>
   Promise.all(["hv1", "hv2"].map((host) => on(host, `ip route ${verb} default via ${OPERATOR}`)));
 
+const END_OF_COMMAND = "end-of-command";
+/** These lines depend on the machine that runs the lab, whose VMs need no KVM. */
+const WITHOUT_KVM = /^(Note: \S+ has no KVM|warning Hypervisor .*: kvm:).*\n/gm;
+
+interface Followed {
+  /** All that the commands have printed. */
+  text: string;
+  /** The result of the first command with this word, without progress and temporary paths. */
+  stdout: (word: string) => string;
+}
+
 export class NewUser {
   /** Outside the checkout. */
   private readonly root = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-new-")));
@@ -72,14 +83,28 @@ export class NewUser {
   }
 
   /** Makes the edits that a section of a page shows, and then runs its commands. */
-  follow(page: string, title: string): Promise<string> {
+  follow(page: string, title: string): Promise<Followed> {
     const text = section(page, title).replaceAll("192.0.2.", "198.18.0.");
     for (const block of blocks(text, "yaml")) {
       const [, manifest] = /^# (gitops\/\S+)/.exec(block) ?? [];
       if (manifest === undefined) this.editSite((site) => overlaid(site, block));
       else appendFileSync(join(this.directory, manifest), block);
     }
-    return ok(this.shell(this.commandsIn(text)));
+    return this.type(this.commandsIn(text));
+  }
+
+  /** Runs commands that must succeed, and keeps the output of each apart. */
+  async type(commands: readonly string[]): Promise<Followed> {
+    const ended = this.shell(commands.flatMap((line) => [line, `echo ${END_OF_COMMAND}`]));
+    const text = await ok(ended);
+    const outputs = (await ended).stdout
+      .replace(WITHOUT_KVM, "")
+      .replaceAll(this.home, "/home/you")
+      .replaceAll(this.root, "/home/you")
+      .split(`${END_OF_COMMAND}\n`);
+    const stdout = (word: string): string =>
+      outputs[commands.findIndex((line) => line.split(" ").includes(word))] ?? "";
+    return { text, stdout };
   }
 
   editSite(edit: (text: string) => string): void {
