@@ -20,7 +20,7 @@ Exit codes:
   2  wrong arguments, or a setting is missing
   3  the preview has errors
   4  the plan differs from the reviewed plan
-  5  there are findings, such as drift or an error in the site file`;
+  5  a check has found a problem, such as an error in the site file`;
 
 /** By command: what follows its name. A group also shows the first example of each member. */
 const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
@@ -85,8 +85,9 @@ The first run takes the credentials from the environment:
   rest:  BACKUP_REST_USER and BACKUP_REST_PASSWORD, if the server needs them
   both:  BACKUP_PASSWORD for existing backups; default: a new random password
 
-To get an alarm, set BACKUP_PING_URL to the URL of your monitor, in any run.
-The daily check calls that URL if all is well.`;
+To get an alarm, set BACKUP_PING_URL to the URL of your monitoring service.
+You can also set it later, and repeat this command. A daily check calls the URL
+if the backups are good. Your service must alert you when the calls stop.`;
 
 const DATA_COMMANDS = `
 Which command gets which data back:

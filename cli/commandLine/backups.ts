@@ -27,7 +27,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   backups
     .command("setup")
     .description(
-      "set up daily backups of the cluster and the PVCs; then make and check the first ones",
+      "set up daily backups of the cluster and the PVCs, make the first backups, and check them",
     )
     .addArgument(storeAddressArgument())
     .addOption(namespaceOption())
@@ -74,9 +74,15 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--identity <file>", "a further private key that opens backups of the cluster")
     .option("--new-cluster", "build a lost cluster anew from Git, even if it has a backup")
     .option("--skip-unreadable", "go on without the backups that cannot be opened")
-    .option("--lost-disk <hosts...>", "hosts that have lost the disk of /var/lib, but not NixOS")
+    .option(
+      "--lost-disk <hosts...>",
+      "these hosts still run NixOS, but have lost the disk that held /var/lib",
+    )
     .option("--keep <vms...>", "keep these VMs, even if an earlier recovery has replaced them")
-    .option("--abandon <vms...>", "set the disks of these VMs aside, and make the VMs anew")
+    .option(
+      "--abandon <vms...>",
+      "create these VMs again with new disks; the old disks stay on the host",
+    )
     .action(async (flags: RecoverFlags) => {
       const { recoverCommand } = await import("../../operations/recover/command.js");
       end(await recoverCommand(terminal, await shared(), flags));
@@ -92,7 +98,7 @@ function addRestoreCommand(parent: Command, { terminal, withStack, end }: CliCon
     .argument("<file>", "a backup, as backup fetch writes it")
     .requiredOption("--identity <file>", "a private age or SSH key that opens the backup")
     .option("-y, --yes", "do not ask")
-    .option("--force", "with --yes: restore even if the cluster still has a quorum")
+    .option("--force", "with --yes: restore even if more than half of the controllers still work")
     .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
       const { identity, yes = false, force = false } = flags;
       const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");

@@ -19,7 +19,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   claims
     .command("add-backups")
     .description(
-      "add the manifests for backups to the GitOps tree: only the first step of `backup setup`",
+      "commit the files for backups, but deploy nothing; `backup setup` begins with this",
     )
     .addArgument(storeAddressArgument())
     .addOption(namespaceOption())
@@ -68,7 +68,8 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .option(
       "--snapshot <id>",
-      "an ID from `pvc list`; default: the last backup before the loss",
+      "an ID from `pvc list`; for a PVC that has lost its volume, " +
+        "the default is the last backup of that volume",
       parseSnapshotId,
     )
     .option("--partial", "if the backup is damaged, restore its intact files")
@@ -79,7 +80,9 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("accept")
-    .description("keep a PVC's present data, and back it up from now on")
+    .description(
+      "if a PVC has a new volume and you want no restore: keep its present data, and back it up",
+    )
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
       const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
@@ -97,7 +100,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .argument("<name>", "NAMESPACE/PVC, the volume, or a directory pvc-ID", parseNonEmptyText)
     .option(
       "--pvc <pvc>",
-      "the PVC that gets a directory without a volume, as NAMESPACE/NAME",
+      "if Kubernetes has no volume for the directory, attach it to this PVC (NAMESPACE/NAME)",
       parseClaim,
     )
     .addOption(new Option("--claim <pvc>").argParser(parseClaim).conflicts("pvc").hideHelp())
@@ -113,7 +116,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
 export const storeAddressArgument = (): Argument =>
   new Argument(
     "[address]",
-    "s3:https://HOST/BUCKET or rest:https://HOST; needed only the first time",
+    "s3:https://HOST/BUCKET, or rest:https://HOST for restic's server; needed only the first time",
   );
 
 export const namespaceOption = (): Option =>

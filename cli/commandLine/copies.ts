@@ -19,7 +19,11 @@ export function addCopyCommands(
         parseNonEmptyText,
       )
       .option("--unlock", "remove the locks that a killed command of this holder has left");
-  ofHolder("up", "create a temporary cluster for a holder, or update it and extend its lifetime")
+  ofHolder(
+    "up",
+    "create a temporary cluster for a holder such as a pull request; " +
+      "if it exists, update it and extend its lifetime",
+  )
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
     .action(async (holder: string, flags: Partial<CopyFlags>) => {
       const { copyUpCommand } = await import("../../operations/copies/command.js");

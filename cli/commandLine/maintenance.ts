@@ -10,7 +10,10 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
   program
     .command("restart")
     .description("drain and restart VMs, with the same safety checks as up")
-    .argument("<vms...>", "VMs of the stack; no edit of the site is applied")
+    .argument(
+      "<vms...>",
+      "the VMs to restart; this command does not apply your edits of the site file",
+    )
     .option("-y, --yes", "do not ask")
     .action(async (vms: string[], { yes = false }: { yes?: boolean }) => {
       const { restartCommand } = await import("../../operations/machines/restart.js");
@@ -49,7 +52,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
 
   program
     .command("drain")
-    .description("drain all nodes on a hypervisor before maintenance")
+    .description("move the pods away from a host before maintenance")
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runDrain } = await import("../../operations/machines/drain.js");
@@ -58,7 +61,7 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
 
   program
     .command("undrain")
-    .description("make the nodes on a drained hypervisor schedulable again")
+    .description("let the VMs of a drained host run pods again")
     .argument("<hypervisor>", "its name in the site")
     .action(async (host: string) => {
       const { runUndrain } = await import("../../operations/machines/drain.js");

@@ -9,10 +9,13 @@ import { collectOption, parsePositiveInt } from "./values";
 export function addInitCommand(program: Command, { plain }: CliContext): void {
   program
     .command("init")
-    .description("inspect your NixOS hosts, and write a site that fits them")
+    .description("inspect your NixOS hosts, and write a site file for them")
     .argument("[hosts...]", "[USER@]HOST, as for ssh")
     .option("--from-inventory <file>", "import the VMs of an Ansible inventory with microvm_host")
-    .option("-y, --yes", "accept the proposal, but no unknown host key")
+    .option(
+      "-y, --yes",
+      "accept the proposal without asking; an unknown SSH host key is still rejected",
+    )
     .option("--cluster", "add a Kubernetes cluster; the default if the hosts have room for one")
     .option("--no-cluster", "create only VMs")
     .option("--gitops", "deploy apps from Git: add Flux, the Git server Gitea, and storage")
@@ -64,7 +67,10 @@ export function addGuestKeyCommand(program: Command, context: CliContext): void 
   const { terminal, withStack } = context;
   program
     .command("guest-key")
-    .description("keep the SSH host key of a VM as a secret, and print its age recipient")
+    .description(
+      "keep the SSH host key of a VM as a secret, " +
+        "and print the public age key with which you encrypt secrets for that VM",
+    )
     .argument("<vms...>", "VMs of the site; a VM without a key gets a new one")
     .option("--ssh", "print the public SSH key instead, as agenix needs it")
     .option("--from-host", "replace the secret with the key that the VM has now")
@@ -89,10 +95,10 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
 
   program
     .command("validate")
-    .description("check the site file, the GitOps tree and the flake; contacts no host")
+    .description("check the site file, the files for Flux and the flake; contacts no host")
     .option("--site <file>", "default: the stack's site file")
     .option("--no-flake", "do not evaluate the flake")
-    .option("--no-tree", "do not read the GitOps tree")
+    .option("--no-tree", "do not read the files for Flux")
     .option("--json", "print the result as JSON")
     .action(async (flags: { site?: string; flake: boolean; tree: boolean; json?: boolean }) => {
       const { validateCommand } = await import("../../operations/setup/validate.js");

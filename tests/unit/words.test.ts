@@ -25,15 +25,6 @@ const ALLOWED = [
   /each build and each copy/,
 ];
 
-/** Temporary: files that still have former words. */
-const NOT_YET = [
-  "contract/fluxPlan",
-  "operations/backups/cluster/backup.ts",
-  "operations/plan/report/",
-  "operations/setup/backups/",
-  "operations/setup/init/report.ts",
-];
-
 /** The string literals that are no single names. A template has 0 for each of its values. */
 function listTexts(source: string): string[] {
   const texts: string[] = [];
@@ -75,8 +66,8 @@ test("no text of the product has a former word", () => {
     ...paths,
   ];
   const files = execFileSync("git", grep, { cwd: checkout, encoding: "utf8" }).trim().split("\n");
-  const found = files
-    .filter((file) => !NOT_YET.some((start) => file.startsWith(start)))
-    .flatMap((file) => findFormerWords(read(file)).map((fault) => `${file}: ${fault}`));
+  const found = files.flatMap((file) =>
+    findFormerWords(read(file)).map((fault) => `${file}: ${fault}`),
+  );
   expect(found).toEqual([]);
 });

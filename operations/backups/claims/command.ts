@@ -154,7 +154,9 @@ export function claimsCheckCommand(
       terminal.print([printable(what), ...remedy.split("\n")].join("\n  "));
     }
     if (faults.length > 0) return EXIT.findings;
-    terminal.print("No backup is overdue, and today's share of their data is intact.");
+    terminal.print(
+      "All backups are recent. The check has read a part of their data, and found no damage.",
+    );
     if (isCallConfirmed) terminal.print("Your URL was called.");
     else terminal.print(isUrlCalled ? UNCONFIRMED_CALL : "This stack has no URL to call.");
     return EXIT.done;
