@@ -74,7 +74,7 @@ export async function findBackupMismatches(question: CoverageQuestion): Promise<
     {
       namespaces: gone,
       text:
-        `Flux deletes ${list(gone)}, and will then fail to apply the backups there.\n` +
+        `This commit deletes ${list(gone)}, but the tree still has backups there.\n` +
         "  Remove each Kustomization with such a targetNamespace from claim-backups.yaml.",
       ...(scope === "all" && { repair: "remove" }),
     },

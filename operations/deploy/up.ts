@@ -86,8 +86,8 @@ async function planAndApply(
 ): Promise<ExitCode> {
   const [requireSameState] = await Promise.all([watchState(flags, "up"), refuseLockedStack(flags)]);
   const { plan: first, exported } = await planBesideState(terminal, flags, args);
-  const isDeployable = first.hash !== undefined && first.refusals.length === 0;
-  const mayAmend = isDeployable && !overridesSite(args);
+  // The plan may have failed: the backups of a namespace block its deletion until they are removed.
+  const mayAmend = first.refusals.length === 0 && !overridesSite(args);
   const amendment = mayAmend ? await flags.amendTree?.(terminal, flags, first.notices) : undefined;
 
   let agreed: Reported | undefined;

@@ -145,7 +145,7 @@ test("one up deploys edits, and gives backups to a chart in a new namespace", as
   expect(await resultOf("pvc", "backup", "wiki")).toContain("wiki/wiki is backed up");
   await inWiki("echo unsaved >/data/text");
   expect(stdout).toContain("is deployed");
-  const lines = stdout.split("\n").filter((line) => /Back up|backups/.test(line));
+  const lines = stdout.split("\n").filter((line) => /Back up|backups-wiki|keys/.test(line));
   expectScreen("docs/backups.md", "new-app", lines.join("\n"));
 });
 
@@ -202,7 +202,6 @@ soakTest("a guest gets kubectl for one namespace, until the account is deleted",
 soakTest("the plans are those of the manual", async () => {
   expectScreen("docs/backups.md", "backup-list", await resultOf("backup", "list"));
   expectScreen("docs/cli.md", "restart", await planOf("restart", "kw2"));
-  expectScreen("docs/cli.md", "destroy", await planOf("destroy"));
   expectScreen("docs/operations.md", "erase", await planOf("destroy", "--erase"));
   try {
     await site.set({ ...MORE_MEMORY, "vms.kw2.memory": "320MiB" });

@@ -172,6 +172,8 @@ test("backups end only if Flux deletes their namespace now", async () => {
   expect(await commitWithPlan(["abandon Namespace wiki"])).toBe("");
   expect(await commitWithPlan(["delete Namespace wiki"], { held: "suspended" })).toBe("");
   await commitWithPlan(["delete Namespace wiki"]);
+  // The program refuses to delete a namespace that the tree still uses.
+  writeFileSync(place("before"), read("before").replace(/cat .*/, "{ $&; exit 1; }"));
   await cli("up", "--yes");
   expect(lastSubject()).toBe("End the backups of wiki");
   expect(listed()).toEqual(["shop"]);
