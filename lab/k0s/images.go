@@ -25,6 +25,9 @@ type image struct {
 	variables []string
 }
 
+// gnuPrograms are those that docs/moving-files.md runs in Debian's image.
+var gnuPrograms = strings.Fields("bash df find grep ls sh sha256sum sleep sort sync tar")
+
 // labImages has the images by the last two parts of their names. Each exists with every tag.
 func labImages() map[string]image {
 	programs := nodeMount + os.Getenv(podProgramsVariable)
@@ -47,6 +50,7 @@ func labImages() map[string]image {
 		"lab.invalid/app":             {entrypoint: []string{pod, "app"}},
 		"registry.example.org/hello":  {entrypoint: []string{pod, "hello"}},
 		"library/busybox":             {},
+		"library/debian":              {files: files{}.link(gnuPrograms...)},
 		"library/python":              {files: files{}.link("python3")},
 		"fluxcd/source-controller":    flux("source-controller"),
 		"fluxcd/kustomize-controller": flux("kustomize-controller"),

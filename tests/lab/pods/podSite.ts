@@ -20,6 +20,7 @@ import { SiteCopy } from "../site";
 
 const STORE = `${OPERATOR}:7071`;
 const MONITOR = `http://${OPERATOR}:7072`;
+export const PING_URL = `${MONITOR}/ping`;
 /** Answers with the number of calls of /ping. */
 const MONITOR_PROGRAM = `let calls = 0;
   http
@@ -105,8 +106,17 @@ export class PodSite {
     const keys = [
       `BACKUP_ACCESS_KEY=${id}`,
       `BACKUP_SECRET_KEY=${secret}`,
-      `BACKUP_PING_URL=${MONITOR}/ping`,
+      `BACKUP_PING_URL=${PING_URL}`,
     ];
+    await this.prepareMonitorAndChart();
+    return (address = `s3:http://${STORE}/${BUCKET}`, ...variables: string[]) => {
+      const words = ["backup", "setup", address, "--yes"];
+      return lab(["exec", "env", ...keys, ...variables, process.execPath, MAIN, STACK, ...words]);
+    };
+  }
+
+  /** What `backup setup` needs beside a bucket. */
+  async prepareMonitorAndChart(): Promise<void> {
     await this.serve(MONITOR, "node", "--eval", MONITOR_PROGRAM);
     // The command keeps this file, so Flux gets the lab's chart.
     const operator = join(this.gitOps.tree, "claim-backups/lab/operator/k8up.yaml");
@@ -116,10 +126,6 @@ export class PodSite {
       readBackupTemplate("k8up.yaml").replace(/url: https:\S+/, `url: ${CHARTS}`),
     );
     this.gitOps.commit("Take the chart of K8up from the lab");
-    return (address = `s3:http://${STORE}/${BUCKET}`, ...variables: string[]) => {
-      const words = ["backup", "setup", address, "--yes"];
-      return lab(["exec", "env", ...keys, ...variables, process.execPath, MAIN, STACK, ...words]);
-    };
   }
 
   loseClusterBackups(): void {
