@@ -74,8 +74,8 @@ export function links(text: string): string[] {
 
 /** The text below a heading of the second level. */
 export function section(page: string, title: string): string {
-  const found = read(page)
-    .split(/^## /m)
+  const found = [/^## /m, /^###? /m]
+    .flatMap((heading) => read(page).split(heading))
     .find((text) => text.startsWith(`${title}\n`));
   if (found === undefined) throw new Error(`${page} has no section ${title}`);
   return found;

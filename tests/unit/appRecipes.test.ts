@@ -32,6 +32,12 @@ async function follow(title: string, root = siteTree("templates/site")) {
   return { objects: new Map(entries), worker: site.vms.find(({ name }) => name === "kw1") };
 }
 
+test("a service of Compose gets its port and its volume", async () => {
+  const { objects } = await follow("From a Compose file");
+  expect(objects.get("Service wiki")).toHaveProperty("spec.ports.0.targetPort", 8080);
+  expect(objects.has("PersistentVolumeClaim wiki")).toBe(true);
+});
+
 test("the ingress gets its address and certificate, and routes to the first app", async () => {
   const { objects } = await follow("HTTPS for an app: an ingress with a certificate");
   expect(objects.get("Gateway lan")).toMatchObject({
