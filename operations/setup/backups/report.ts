@@ -77,8 +77,9 @@ function listOwnerSteps(added: BackupsInTree, { stack }: StackFlags): string[] {
   const { site, tree, ofStack, namespaces, hasCheck, hasStackKey } = added;
   const ofDatabases = namespaces.length > 0 ? [DATABASE_STEP] : [];
   if (site.copies !== undefined) return ofDatabases;
+  const config = `Pulumi.${bareStackName(stack)}.yaml`;
   return [
-    `Push this repository, with Pulumi.${bareStackName(stack)}.yaml, to a server outside the cluster.`,
+    `Push this repository, with ${config}, to a server outside the cluster.`,
     "Save the passphrase and your SSH key in a password manager.\n" + locatePassphrase(process.env),
     ...(hasStackKey ? [] : ["Also save the age key of the tree: the stack has no ageKey."]),
     ...(hasCheck && !hasPingUrl(tree, ofStack) ? [ALARM_STEP] : []),

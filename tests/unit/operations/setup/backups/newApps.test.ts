@@ -14,7 +14,9 @@ import { place, run, ups } from "../../../cli/standIns";
 import { S3, addApp, git, read, siteFile, useTreeWithApp } from "./treeWithApp";
 
 useTreeWithApp();
-beforeEach(() => void delete process.env["GITHUB_SHA"]);
+beforeEach(() => {
+  delete process.env["GITHUB_SHA"];
+});
 
 const LIST = "case/tree/prod/claim-backups.yaml";
 const APPS = "case/tree/prod/apps.yaml";
