@@ -3,7 +3,7 @@
 #
 # It supports options with types, defaults and submodules, mkIf, mkMerge, mkDefault, mkForce and
 # imports. As in the real lib, an undeclared option is an error. It does not support
-# disabledModules, freeform types, apply, mkOrder, readOnly, documentation, option declarations that
+# disabledModules, freeform types, mkOrder, readOnly, documentation, option declarations that
 # depend on config, and _module.args in modules that are functions.
 # `NIXPKGS_LIB=/path/to/nixpkgs/lib` runs the same tests with the real lib (tests/nix/evaluate.nix).
 let
@@ -296,15 +296,16 @@ let
             let
               here = path ++ [ name ];
               found = concatMap discharge (at name);
+              apply = declared.apply or (value: value);
             in
             if !(isKind "option" declared) then
               build here declared (at name)
             else if found == [ ] && declared ? default then
-              declared.default
+              apply declared.default
             else if found == [ ] then
               throw "The option `${show here}' is used but not defined"
             else
-              mergeDefinitions declared.type here (at name);
+              apply (mergeDefinitions declared.type here (at name));
         in
         if unknown != [ ] then
           throw "The option `${show (path ++ [ (elemAt unknown 0) ])}' does not exist"

@@ -78,7 +78,14 @@ in
     nix.enable = option types.bool true;
     nix.package = option types.raw "nix";
     nix.gc.automatic = bool;
-    nix.gc.dates = option types.str "03:15";
+    nix.gc.dates = mkOption {
+      type = types.oneOf [
+        types.str
+        (types.listOf types.str)
+      ];
+      default = [ "03:15" ];
+      apply = dates: if builtins.isList dates then dates else [ dates ];
+    };
     nix.gc.options = option types.str "";
     nix.settings.experimental-features = listOf types.str;
 

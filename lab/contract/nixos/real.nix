@@ -82,7 +82,7 @@ let
             stub ? default
             && real ? default
             && !(real ? defaultText)
-            && !(builtins.isList stub.default || builtins.isAttrs stub.default);
+            && !(stub.default == [ ] || builtins.isAttrs stub.default);
         in
         if !(lib.isOption stub) then
           lib.concatLists (lib.mapAttrsToList (key: compare (path ++ [ key ])) stub)

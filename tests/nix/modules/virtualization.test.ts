@@ -31,7 +31,7 @@ describe("virtualization", () => {
     const module = `({ config, lib, ... }:
       { inherit (import ${template} { inherit config lib; hypervisor = { }; }) nix; })`;
     const gc = `(t.virtualization [ ${module} { nix.gc.options = "${options}"; } ]).nix.gc`;
-    expect(evaluate(gc)).toEqual({ automatic, dates: "weekly", options });
+    expect(evaluate(gc)).toEqual({ automatic, dates: ["weekly"], options });
   });
 
   test("only root and the user of the VMs can enter their directories", () => {
