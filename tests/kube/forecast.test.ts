@@ -71,7 +71,7 @@ test("a rename that loses data is refused, its remedy works, a removal is listed
   tree.edit({ root: [tree.kustomization("apps")], apps: [shop] });
   const first = { isPushed: true, isFirstPush: true, managesFlux: true };
   expect(linesOf(await forecast(await tree.read(), undefined, first))).toContain(
-    "create Namespace shop",
+    "create Kustomization a/apps, with 1 object",
   );
   await tree.push();
   await flux.apply(claim(tree, "data", { metadata: { namespace: "shop" } }));
