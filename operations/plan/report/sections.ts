@@ -51,7 +51,9 @@ export function warningsSection(warnings: readonly PlanProblem[]): CommentSectio
 }
 
 function item(where: string, text: string, remedy: string): string {
-  const how = remedy === "" ? "" : `  To do: ${code(remedy, MAX_REMEDY)}\n`;
+  // The indentation of a remedy's further lines would show as gaps in one line of code.
+  const oneLine = remedy.replace(/\n\s*/g, " ");
+  const how = remedy === "" ? "" : `  To do: ${code(oneLine, MAX_REMEDY)}\n`;
   const isShort = !text.includes("\n") && withoutCommandMarks(text).length <= MAX_LINE;
   if (isShort) return `- ${where}: ${code(text, MAX_LINE)}\n${how}`;
   const block = markdownCodeBlock(folded(restoreEngineMarks(text)));

@@ -74,7 +74,8 @@ soakTest("a peak of memory above the limit of a host is a warning", async () => 
 });
 
 soakTest("drift", async () => {
-  await on("hv1", "systemctl stop microvm@kw1");
+  // The unit that removes the link `booted` stops a second after the VM, and the report names it.
+  await on("hv1", "systemctl stop microvm@kw1 'microvm-*@kw1.service'");
   try {
     const { model } = await preview("drift");
     const running = { resource: "MicroVm kw1", path: "running", isRepaired: true };
