@@ -12,7 +12,7 @@ import { labKey } from "./keys";
 import { kubernetesDirectory } from "../kubernetes/ensure";
 import type { Edition } from "../kubernetes/programs";
 import { forgetMachine, removeGroup } from "./leftovers";
-import { HOSTS, forgetHostLinks, namespaceOf, type LabHost } from "./network";
+import { HOSTS, forgetHostLinks, inOperator, namespaceOf, type LabHost } from "./network";
 import { directoryOf, labSource } from "../paths";
 import { say, step, waitFor } from "../../support/progress";
 import { hostProcessName, onHost, operatorKey } from "./ssh";
@@ -82,6 +82,8 @@ export async function renewHost(host: LabHost): Promise<void> {
   await run(["rm", "-rf", "--one-file-system", directoryOf(host)]);
   await ensureRoot(host, debian);
   ensureGuestPrograms(host, "required");
+  // Its bridge gets another MAC. The operator would use the old one for up to 45 seconds.
+  await run(inOperator(["ip", "neighbour", "flush", "to", host.address]));
   await step(`booting ${host.name}`, () => boot(host, debian));
 }
 
