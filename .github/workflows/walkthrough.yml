@@ -34,4 +34,6 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix shell nixpkgs#{qemu_kvm,kubectl,fluxcd,age} --command npm run test:nixos
+      - run: >-
+          nix shell nixpkgs#{qemu_kvm,kubectl,fluxcd,age,sops,restic,go}
+          --command npm run test:nixos

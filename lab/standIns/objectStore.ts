@@ -16,6 +16,11 @@ const PROGRAM = {
 const ADDRESS = "127.0.0.1:7070";
 const BUCKET = "pulumi-state";
 export const OBJECT_STORE_KEY = { id: "lab", secret: "lab-object-store" };
+/** The variables in which `backup setup` takes that key. */
+export const BACKUP_KEYS = {
+  BACKUP_ACCESS_KEY: OBJECT_STORE_KEY.id,
+  BACKUP_SECRET_KEY: OBJECT_STORE_KEY.secret,
+};
 
 const SETTINGS = [
   `AWS_ACCESS_KEY_ID=${OBJECT_STORE_KEY.id}`,

@@ -27,14 +27,18 @@ export function gitOpsIn({ repository }: Stage, file: string): object {
 }
 
 /** Follows "Without init" in the README of the tree. */
-export async function installAddOns(stage: Stage): Promise<void> {
+export async function prepareTree(stage: Stage): Promise<void> {
   const { repository } = stage;
   repository.edit({ gitops: gitOpsIn(stage, "gitops/README.md") });
   const manifests = await stage.run(["flux", "install", "--export"]);
   repository.write("gitops/clusters/prod/flux-system/gotk-components.yaml", manifests);
-  // A run that resumes has set them already.
+  // An earlier step may have set them.
   if (repository.read(SOPS_FILE).search(EXAMPLE_AGE_KEY) >= 0) await setSecrets(stage);
   await stage.run(["git", "init", "--quiet", "--initial-branch=main"]);
+}
+
+export async function installAddOns(stage: Stage): Promise<void> {
+  await prepareTree(stage);
   await deploy(stage, "Let Flux run the cluster");
   await kubectl(stage, `wait helmreleases --all -A --for=condition=Ready ${WAIT}`);
   const claim = "-n gitea pvc/gitea-shared-storage";
@@ -71,7 +75,6 @@ export async function readVolume(stage: Stage): Promise<void> {
   await kubectl(stage, `wait job/write --for=delete ${WAIT}`);
 }
 
-const LIST = "resources: [data.yaml]\n";
 const CLAIM = {
   apiVersion: "v1",
   kind: "PersistentVolumeClaim",
@@ -99,14 +102,23 @@ async function runJob(stage: Stage, name: string, script: string): Promise<void>
     metadata: { ...CLAIM.metadata, name },
     spec: { backoffLimit: 0, template: { spec } },
   };
-  stage.repository.write("gitops/apps/data.yaml", `${stringify(CLAIM)}---\n${stringify(job)}`);
-  stage.repository.replace("gitops/apps/kustomization.yaml", /^resources:.*/ms, LIST);
+  setApps(stage, `${stringify(CLAIM)}---\n${stringify(job)}`);
   await deploy(stage, `Run the Job ${name}`);
   await kubectl(stage, `wait job/${name} --for=condition=Complete ${WAIT}`);
 }
 
+/** Makes these objects the only apps of the tree. */
+export function setApps({ repository }: Stage, manifests: string): void {
+  repository.write("gitops/apps/data.yaml", manifests);
+  repository.replace(
+    "gitops/apps/kustomization.yaml",
+    /^resources:.*/ms,
+    "resources: [data.yaml]\n",
+  );
+}
+
 /** Commits all files and runs `up`. Flux must fetch that commit from Gitea, and apply it. */
-async function deploy(stage: Stage, message: string): Promise<void> {
+export async function deploy(stage: Stage, message: string): Promise<void> {
   const author = ["-c", "user.name=walkthrough", "-c", "user.email=walkthrough@example.org"];
   const git = (...words: string[]): Promise<string> => stage.run(["git", ...author, ...words]);
   await git("add", "--all");

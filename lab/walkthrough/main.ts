@@ -83,7 +83,9 @@ function requirePrograms(onlyEvaluates: boolean, hasCluster: boolean): void {
     "git",
     "ssh-keygen",
     ...(onlyEvaluates ? [] : [QEMU, "qemu-img", "pulumi", "ssh", "helm"]),
-    ...(onlyEvaluates || !hasCluster ? [] : ["kubectl", "flux", "age-keygen"]),
+    ...(onlyEvaluates || !hasCluster
+      ? []
+      : ["kubectl", "flux", "age-keygen", "sops", "restic", "go"]),
   ].filter((program) => !isOnPath(program));
   if (!onlyEvaluates && (process.platform !== "linux" || process.arch !== "x64")) {
     missing.push("Linux on x86_64");
@@ -95,9 +97,9 @@ function requirePrograms(onlyEvaluates: boolean, hasCluster: boolean): void {
 for (const signal of ["SIGINT", "SIGTERM"]) process.once(signal, () => process.exit(130));
 
 const options = new Command("npm run test:nixos --")
-  .description("Tests the packed provider with real NixOS, k0s, Ceph and Flux.")
+  .description("Tests the packed provider with real NixOS, k0s, Ceph, Flux and backups.")
   .option("--evaluate", "only evaluate the system of the hypervisor")
-  .option("--cluster", "also k0s and its add-ons; the default with nested KVM")
+  .option("--cluster", "also k0s, its add-ons and a recovery; the default with nested KVM")
   .option("--no-cluster", "only the hypervisor and a plain VM")
   .option("--directory <path>", "keep the files there, and QEMU after a failure; a rerun resumes")
   .option("--nixpkgs <flake>", "default: the input of the template")

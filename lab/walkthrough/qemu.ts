@@ -8,6 +8,8 @@ import { ENDPOINT } from "./stage";
 
 /** The addresses exist only in QEMU's user network, which has DHCP and NAT. */
 export const LAN = "198.18.200";
+/** QEMU connects this address to the loopback of this machine. */
+export const GATEWAY = `${LAN}.1`;
 export const ADDRESSES = { hv1: `${LAN}.11`, kc1: `${LAN}.21`, kw1: `${LAN}.31` };
 
 export const QEMU = "qemu-system-x86_64";
@@ -83,7 +85,7 @@ export class Qemu {
 
   async start(sshPort: number, more: readonly string[] = []): Promise<void> {
     const network = [
-      `user,net=${LAN}.0/24,host=${LAN}.1,dns=${LAN}.3,dhcpstart=${ADDRESSES.hv1},ipv6=off`,
+      `user,net=${LAN}.0/24,host=${GATEWAY},dns=${LAN}.3,dhcpstart=${ADDRESSES.hv1},ipv6=off`,
       `hostfwd=tcp:127.0.0.1:${sshPort}-${ADDRESSES.hv1}:22`,
       `hostfwd=tcp:${ENDPOINT}:${API_PORT}-${ADDRESSES.kc1}:${API_PORT}`,
       "model=virtio-net-pci",

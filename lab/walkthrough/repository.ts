@@ -10,6 +10,14 @@ import { checkout } from "../paths";
 export const STACK = "prod";
 export const SITE_FILE = join("stacks", `${STACK}.yaml`);
 
+/** The variables for the commits of `init` and `backup setup`. */
+export const GIT_IDENTITY = {
+  GIT_AUTHOR_NAME: "walkthrough",
+  GIT_AUTHOR_EMAIL: "walkthrough@example.org",
+  GIT_COMMITTER_NAME: "walkthrough",
+  GIT_COMMITTER_EMAIL: "walkthrough@example.org",
+};
+
 /** A new directory outside the checkout. */
 export const scratchRoot = (): string =>
   realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-user-")));

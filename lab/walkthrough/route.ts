@@ -1,4 +1,6 @@
 /** All steps of `npm run test:nixos` after the evaluation, in their order. */
+import { BACKUP_STEPS } from "./backups";
+import type { BackupStage } from "./backups";
 import * as host from "./hostSteps";
 import type { NixosSite } from "./site";
 import { ADD_ON_STEPS, EDIT_MEMORY, FORM_CLUSTER, SWITCH_LIVE } from "./steps";
@@ -10,7 +12,10 @@ export interface NixosStep {
   run: (site: NixosSite) => Promise<void>;
 }
 
-const onStage = ({ title, run }: Step): NixosStep => ({ title, run: ({ stage }) => run(stage) });
+const onStage = ({ title, run }: Step<BackupStage>): NixosStep => ({
+  title,
+  run: ({ stage }) => run(stage),
+});
 
 const PLAIN_STEPS: readonly NixosStep[] = [
   { title: "NixOS is installed on hv1, with DHCP", run: ({ hypervisor }) => hypervisor.install() },
@@ -40,4 +45,5 @@ export const routeOf = (hasCluster: boolean): NixosStep[] => [
   ...PLAIN_STEPS,
   ...(hasCluster ? CLUSTER_STEPS : []),
   { title: "destroy --erase leaves no data", run: vm.eraseAll },
+  ...(hasCluster ? BACKUP_STEPS.map(onStage) : []),
 ];

@@ -1,12 +1,14 @@
 /** A repository for real NixOS, which `init` of the packed package writes. */
 import { appendFileSync, cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { CommandError, attempt } from "../../support/command";
 import { labSource } from "../paths";
+import { BACKUP_KEYS } from "../standIns/objectStore";
+import type { BackupStage } from "./backups";
+import { Bucket } from "./bucket";
 import type { Hypervisor } from "./hypervisor";
 import { ADDRESSES, LAN } from "./qemu";
-import { Repository, installPackage } from "./repository";
-import type { Stage } from "./stage";
+import { GIT_IDENTITY, Repository, installPackage } from "./repository";
 
 /** Input of the template's flake -> the flake reference that replaces it. */
 export type Inputs = Record<string, string>;
@@ -26,6 +28,7 @@ export class NixosSite extends Repository {
   readonly log = join(this.root, "commands.log");
   /** Becomes /etc/nixos of hv1. */
   readonly hostFiles = join(this.root, "host");
+  private readonly bucket = new Bucket(join(this.root, "bucket"));
   /** As the cache of npx. */
   private readonly tools = join(this.root, "tools");
   private readonly flake = join(this.tools, "node_modules/pulumi-microvm/templates/site/flake.nix");
@@ -87,12 +90,14 @@ export class NixosSite extends Repository {
     this.write("modules/guest.nix", moduleOf("./slow.nix", `${clock}\n  ${lines}`));
   }
 
-  get stage(): Stage {
+  get stage(): BackupStage {
     return {
       repository: this,
       run: (command, input) => this.run(command, this.directory, input),
       pulumi: (...words) => this.run(["pulumi", ...words, ...this.pulumiFlags]),
       up: () => this.cli("up", "--yes"),
+      cli: (...words) => this.cli(...words),
+      serveBucket: () => this.bucket.serve(),
       on: (machine, command) => this.hypervisor.on(machine, command),
       changePackages: () => this.setGuestModule("environment.systemPackages = [ pkgs.hello ];"),
       hypervisors: ["hv1"],
@@ -125,10 +130,9 @@ export class NixosSite extends Repository {
       PULUMI_CONFIG_PASSPHRASE: "walkthrough",
       PULUMI_SKIP_UPDATE_CHECK: "true",
       PULUMI_MICROVM_SSH_CONFIG: this.hypervisor.sshConfig,
-      GIT_AUTHOR_NAME: "walkthrough",
-      GIT_AUTHOR_EMAIL: "walkthrough@example.org",
-      GIT_COMMITTER_NAME: "walkthrough",
-      GIT_COMMITTER_EMAIL: "walkthrough@example.org",
+      PATH: [this.bucket.programs, process.env["PATH"]].join(delimiter),
+      ...BACKUP_KEYS,
+      ...GIT_IDENTITY,
     };
   }
 }

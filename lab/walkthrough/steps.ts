@@ -9,9 +9,9 @@ import { SITE_FILE } from "./repository";
 import { BOOT_ID, CURRENT_SYSTEM, ENDPOINT, WAIT, kubectl, planOf, up } from "./stage";
 import type { Stage } from "./stage";
 
-export interface Step {
+export interface Step<OnStage extends Stage = Stage> {
   title: string;
-  run: (stage: Stage) => Promise<void>;
+  run: (stage: OnStage) => Promise<void>;
 }
 
 export const FIRST_UP: Step = { title: "up makes the VMs", run: makeVms };

@@ -120,6 +120,12 @@ export async function ok(command: Promise<Ended>): Promise<string> {
   return text;
 }
 
+/** Only the stdout of a command that must succeed. */
+export async function outputOf(command: Promise<Ended>): Promise<string> {
+  await ok(command);
+  return (await command).stdout;
+}
+
 /** The output of a command that must fail. */
 export async function failing(command: Promise<Ended>): Promise<string> {
   const { code, text } = await command;
@@ -143,11 +149,7 @@ export async function execute(...words: string[]): Promise<string> {
 export const program = (...words: string[]): Promise<Ended> => startCli(...words).ended;
 
 /** The stdout of `pulumi-microvm`, which has no progress. The command must succeed. */
-export async function resultOf(...words: string[]): Promise<string> {
-  const command = program(...words);
-  await ok(command);
-  return (await command).stdout;
-}
+export const resultOf = (...words: string[]): Promise<string> => outputOf(program(...words));
 
 export const startCli = (...words: string[]): Started =>
   startProgram(inOperator([process.execPath, MAIN, STACK, ...words]), labEnvironment());

@@ -1,9 +1,12 @@
 /** A user's repository whose commands run in the lab. */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { FLUX_CLI } from "../../lab/kubernetes/addOns";
+import { makeSource } from "../../lab/kubernetes/ensure";
 import { checkout } from "../../lab/paths";
 import { Repository, SITE_FILE } from "../../lab/walkthrough/repository";
-import { lab, ok, start } from "./lab";
+import type { Stage } from "../../lab/walkthrough/stage";
+import { lab, ok, on, outputOf, start } from "./lab";
 import type { Ended, Started } from "./lab";
 import { labSite } from "./site";
 
@@ -38,6 +41,25 @@ export class UserRepository extends Repository {
   /** The same, without waiting for the end. */
   start(words: string[], settings: string[] = []): Started {
     return start(["exec", "env", ...settings, "pulumi", ...words, ...this.pulumiFlags]);
+  }
+
+  /** For the steps that `npm run test:nixos` takes on real NixOS. */
+  get stage(): Stage {
+    return {
+      repository: this,
+      run: async ([name = "", ...words], input) => {
+        const program = name === "flux" ? join(await makeSource(FLUX_CLI), name) : name;
+        return outputOf(lab(["exec", "env", "-C", this.directory, program, ...words], input));
+      },
+      pulumi: (...words) => outputOf(this.pulumi(words)),
+      up: () => outputOf(this.pulumi(["up", "--yes", "--skip-preview"])),
+      on,
+      changePackages: () => this.write("systems/packages.json", '{ "hello": "2.12" }\n'),
+      hypervisors: ["hv1", "hv2"],
+      neighbours: ["kc1"],
+      memory: "3GiB",
+      osdSize: "16MiB",
+    };
   }
 
   /** Also removes the stack, with what it may still have. */

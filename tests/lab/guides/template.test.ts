@@ -4,11 +4,8 @@ import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { soakDescribe, soakTest } from "../../selection";
-import { FLUX_CLI } from "../../../lab/kubernetes/addOns";
-import { makeSource } from "../../../lab/kubernetes/ensure";
 import { checkout } from "../../../lab/paths";
 import { ENDPOINT, planOf } from "../../../lab/walkthrough/stage";
-import type { Stage } from "../../../lab/walkthrough/stage";
 import {
   ADD_ON_STEPS,
   EDIT_MEMORY,
@@ -18,15 +15,13 @@ import {
   checkDestroyed,
 } from "../../../lab/walkthrough/steps";
 import { terminate } from "../kill";
-import { awaitBuilt, lab, ok, on, start } from "../lab";
-import type { Ended, Started } from "../lab";
+import { awaitBuilt, ok, outputOf, start } from "../lab";
+import type { Started } from "../lab";
 import { CHARTS, serveCharts, useLabCharts } from "./templateCharts";
 import { UserRepository } from "../userRepository";
 
 const user = new UserRepository();
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-template-"));
-
-const HOSTS = ["hv1", "hv2"];
 
 beforeAll(async () => {
   useLabCharts(user.template);
@@ -37,12 +32,6 @@ afterAll(async () => {
   rmSync(scratch, { recursive: true, force: true });
 });
 
-async function outputOf(command: Promise<Ended>): Promise<string> {
-  const { code, stdout, text } = await command;
-  if (code !== 0) throw new Error(text);
-  return stdout;
-}
-
 const pulumi = (words: string[], settings: string[] = []): Promise<string> =>
   outputOf(user.pulumi(words, settings));
 
@@ -50,21 +39,7 @@ const plan = (...settings: string[]): Promise<Record<string, string>> =>
   planOf({ pulumi: (...words) => pulumi(words, settings) });
 
 /** `npm run test:nixos` takes the same steps on real NixOS. */
-const stage: Stage = {
-  repository: user,
-  async run([name = "", ...words], input) {
-    const program = name === "flux" ? join(await makeSource(FLUX_CLI), name) : name;
-    return outputOf(lab(["exec", "env", "-C", user.directory, program, ...words], input));
-  },
-  pulumi: (...words) => pulumi(words),
-  up: () => pulumi(["up", "--yes", "--skip-preview"]),
-  on,
-  changePackages: () => user.write("systems/packages.json", '{ "hello": "2.12" }\n'),
-  hypervisors: HOSTS,
-  neighbours: ["kc1"],
-  memory: "3GiB",
-  osdSize: "16MiB",
-};
+const { stage } = user;
 
 /** Path -> content. */
 function contents(directory: string): Record<string, string> {

@@ -7,18 +7,17 @@ import { useRealPods } from "../../../lab/pods/choice";
 import { ensurePodPrograms } from "../../../lab/pods/programs";
 import { readLabSite } from "../../../lab/stack/site";
 import { ensureGitOpsRepository } from "../../../lab/standIns/gitops";
-import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../lab/standIns/objectStore";
-import { readBackupTemplate } from "../../../operations/setup/backups/manifests";
+import { BACKUP_KEYS } from "../../../lab/standIns/objectStore";
 import { useCluster } from "../cluster";
 import { PASSWORD } from "../flux";
 import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
 import { CHARTS, OPERATOR } from "../guides/templateCharts";
 import { terminate } from "../kill";
-import { MAIN, STACK, STACK_NAME, awaitBuilt, execute, lab, start, until } from "../lab";
+import { MAIN, STACK, STACK_NAME, awaitBuilt, execute, lab, until } from "../lab";
 import type { Started } from "../lab";
 import { SiteCopy } from "../site";
+import { BUCKET, BUCKET_ADDRESS, CURL, k8upOfLab, serve, serveBucket } from "./bucket";
 
-const STORE = `${OPERATOR}:7071`;
 const MONITOR = `http://${OPERATOR}:7072`;
 export const PING_URL = `${MONITOR}/ping`;
 /** Answers with the number of calls of /ping. */
@@ -29,10 +28,7 @@ const MONITOR_PROGRAM = `let calls = 0;
       answer.end(url === "/ping" ? "OK" : String(calls));
     })
     .listen(7072, "${OPERATOR}");`;
-const BUCKET = "backups";
 const BUILD_TIMEOUT_MS = 3_600_000;
-
-const CURL = ["curl", "--silent", "--show-error", "--noproxy", "*", "--max-time", "20"];
 
 /** Waits for the answer of a node port on kw1. `place`: PORT/PATH. */
 export const callApp = (place: string): Promise<string> =>
@@ -99,17 +95,12 @@ export class PodSite {
 
   /** Starts an S3 server and a monitor. Returns a function that runs `backup setup` for them. */
   async prepareBackups() {
-    const { id, secret } = OBJECT_STORE_KEY;
-    const { command } = await objectStoreCommand(this.gitOps.directory, STORE, BUCKET);
-    const root = [`ROOT_ACCESS_KEY_ID=${id}`, `ROOT_SECRET_ACCESS_KEY=${secret}`];
-    await this.serve(`http://${STORE}`, "env", ...root, ...command);
-    const keys = [
-      `BACKUP_ACCESS_KEY=${id}`,
-      `BACKUP_SECRET_KEY=${secret}`,
-      `BACKUP_PING_URL=${PING_URL}`,
-    ];
+    this.servers.push(await serveBucket(this.gitOps.directory));
+    const keys = Object.entries({ ...BACKUP_KEYS, BACKUP_PING_URL: PING_URL }).map((one) =>
+      one.join("="),
+    );
     await this.prepareMonitorAndChart();
-    return (address = `s3:http://${STORE}/${BUCKET}`, ...variables: string[]) => {
+    return (address = BUCKET_ADDRESS, ...variables: string[]) => {
       const words = ["backup", "setup", address, "--yes"];
       return lab(["exec", "env", ...keys, ...variables, process.execPath, MAIN, STACK, ...words]);
     };
@@ -118,13 +109,9 @@ export class PodSite {
   /** What `backup setup` needs beside a bucket. */
   async prepareMonitorAndChart(): Promise<void> {
     await this.serve(MONITOR, "node", "--eval", MONITOR_PROGRAM);
-    // The command keeps this file, so Flux gets the lab's chart.
     const operator = join(this.gitOps.tree, "claim-backups/lab/operator/k8up.yaml");
     mkdirSync(dirname(operator), { recursive: true });
-    writeFileSync(
-      operator,
-      readBackupTemplate("k8up.yaml").replace(/url: https:\S+/, `url: ${CHARTS}`),
-    );
+    writeFileSync(operator, k8upOfLab());
     this.gitOps.commit("Take the chart of K8up from the lab");
   }
 
@@ -166,7 +153,6 @@ export class PodSite {
   }
 
   private async serve(url: string, ...command: string[]): Promise<void> {
-    this.servers.push(start(["exec", ...command], "", 0));
-    await until(url, 60, () => execute(...CURL, url));
+    this.servers.push(await serve(url, ...command));
   }
 }
