@@ -24,6 +24,11 @@ const inNotes = (script: string) =>
 const onOld = (vm: string, command: string) =>
   run(sshCommand(...sshTarget(vm, HOSTS.slice(1)), command));
 
+const EXPLAIN_BACKUP = `k0s kubectl get pods -A -o wide
+  k0s kubectl -n shop get backups.k8up.io/old pvc/notes -o yaml
+  k0s kubectl -n shop logs -l k8upjob=true --tail=30 --ignore-errors
+  k0s kubectl -n k8up logs deployment/k8up --tail=30; true`;
+
 /** Each side has learned the other's hardware addresses. */
 const forgetNeighbours = () => execute("ip", "neighbour", "flush", "all");
 
@@ -105,7 +110,11 @@ soakDescribe("a cut link", () => {
     await inShop("annotate pvc notes k8up.io/backup=false");
     await inShop(`create -f - <<'END'
 {"apiVersion": "k8up.io/v1", "kind": "Backup", "metadata": {"name": "old"}, "spec": ${spec}}\nEND`);
-    await inShop("wait backups.k8up.io/old --for=condition=Completed --timeout=4m");
+    await inShop("wait backups.k8up.io/old --for=condition=Completed --timeout=4m").catch(
+      async (error: unknown) => {
+        throw new Error(`${String(error)}\n${await onOld("kc1", EXPLAIN_BACKUP)}`);
+      },
+    );
     await onOld("kc1", "systemctl start k0s-backup");
     await joinLink("hv1");
 
