@@ -9,8 +9,9 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
 const LONGEST = [
   "pods/drill",
   "cli/copies",
+  "clusters/quorum",
   "cli/confirmations",
-  "clusters/faults",
+  "guides/firstCluster",
   "hosts/firstSwitch",
   "pulumi/releases",
   "vms/qemu",

@@ -5,6 +5,10 @@
 export const SCENARIOS_IN_CI = [
   // The main job up to apps that answer, and the drill.
   "pods/drill",
+  // The README, from `init` to a cluster.
+  "guides/firstCluster",
+  // Three controllers with real etcd join, change in turn, and leave.
+  "clusters/quorum",
   // A plain NixOS becomes a hypervisor.
   "hosts/firstSwitch",
   // The last release, and `restore`.

@@ -137,7 +137,7 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   const passed = passedIn(record);
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
   const seed = process.env["MODEL_SEED"] ?? randomSeed();
-  say(`tests: to repeat the sequences of the models, set MODEL_SEED=${seed}`);
+  say(`tests: to repeat the samples and the sequences of the models, set MODEL_SEED=${seed}`);
   const chosen = paths.length === 0 ? SELECTED : ["--testPathPatterns", ...paths];
   const choice = {
     env: { TEST_SOAK: "1", MODEL_SEED: seed, SOAK_RECORD: record },

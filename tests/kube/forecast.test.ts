@@ -20,7 +20,7 @@ import { apiGroup, kubeKey, objectLabel } from "../../gitops/tree/objects";
 import { withTree } from "../../gitops/tree/tree";
 import { RealFlux } from "../../lab/realFlux/controllers";
 import { FluxTree } from "../../lab/realFlux/tree";
-import { stepsUpTo } from "../sample";
+import { sample, stepsUpTo } from "../sample";
 import { SELECTION, soakTest } from "../selection";
 import { deleteRandomClaims } from "./gitops/randomClaims";
 import { RandomTree } from "./gitops/randomTree";
@@ -463,7 +463,7 @@ async function compareRandomEdits(run: number): Promise<void> {
 
 const RUN_MS = 900_000;
 
-soakTest.each([0, ...stepsUpTo(12)])(
+soakTest.each(sample("random edits", [0, ...stepsUpTo(12)], 3))(
   `Flux does with random edits what the forecast says: %i (${SELECTION})`,
   compareRandomEdits,
   RUN_MS,
@@ -485,5 +485,9 @@ describe("random edits, and deletions of claims that the forecast cannot see", (
   const keepsFiles = (run: number): Promise<void> =>
     deleteRandomClaims(flux, storage, { run, rounds: 6, hasKey: true });
   soakTest("lose none with it, and reattach brings each back", () => keepsFiles(0), RUN_MS);
-  soakTest.each(stepsUpTo(4))(`lose none in more runs: %i (${SELECTION})`, keepsFiles, RUN_MS);
+  soakTest.each(sample("random deletions", stepsUpTo(4), 1))(
+    `lose none in more runs: %i (${SELECTION})`,
+    keepsFiles,
+    RUN_MS,
+  );
 });

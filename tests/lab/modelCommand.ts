@@ -1,5 +1,5 @@
 /** Commands of the model tests: sequences on one real lab, which is checked after each of them. */
-import type * as fc from "fast-check";
+import * as fc from "fast-check";
 
 /** What the commands act on. */
 export interface Checked {
@@ -25,3 +25,10 @@ export class Command<World extends Checked> implements fc.AsyncCommand<object, W
     return this.text;
   }
 }
+
+/** Sequences of exactly this length. Those of `fc.commands` can be empty, or take an hour. */
+export const sequencesOf = <World extends Checked>(
+  commands: fc.Arbitrary<Command<World>>[],
+  length: number,
+): fc.Arbitrary<Command<World>[]> =>
+  fc.noBias(fc.array(fc.oneof(...commands), { minLength: length, maxLength: length }));

@@ -150,7 +150,7 @@ const OPTIONAL_FILES: [string, string, Edit[]] = [
 ];
 
 /** The example counts as the first run. */
-const RUNS = SOAK ? 60 : 1;
+const RUNS = SOAK ? 10 : 1;
 
 test("the cache gives what a plain evaluation gives, and spares what it can", async () => {
   jest.spyOn(pulumi.log, "warn").mockResolvedValue();

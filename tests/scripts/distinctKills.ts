@@ -4,7 +4,7 @@
  * the next run does the same.
  */
 import { readFileSync, rmSync } from "node:fs";
-import { SOAK, THOROUGH, killPoints } from "../selection";
+import { THOROUGH, killPoints } from "../selection";
 import type { Sandbox } from "./sandbox";
 
 /** Notes the step, and the checksum and size of all names, modes and contents before it. */
@@ -13,10 +13,10 @@ const NOTE_STATE = `echo "$count $(tar --create --directory="$BOX" --sort=name -
 
 /**
  * Runs a script to its end, and returns the steps at which to kill it. `run` returns the number of
- * its steps. A plain run gets a few, `test:lab` one for each state, and the soak all.
+ * its steps. A plain run gets a few. `test:lab` and the soak get one for each state.
  */
 export function distinctKills(box: Sandbox, run: () => number): number[] {
-  if (SOAK || !THOROUGH) return killPoints(run());
+  if (!THOROUGH) return killPoints(run());
   box.write("attack", NOTE_STATE);
   const steps = run();
   const lines = readFileSync(box.path("states"), "utf8").matchAll(/^(\d+) (\d+) [1-9]\d*$/gm);

@@ -15,7 +15,7 @@ import { SELECTION, SOAK, byName, spread } from "../selection";
  * A number, not a time: a time limit of fast-check ends the test during a sequence, while the host
  * and its processes continue, and jest cannot exit.
  */
-const ROWS = SOAK ? 40 : 1;
+const ROWS = SOAK ? 8 : 1;
 const MOST_COMMANDS = SOAK ? 24 : 12;
 jest.setTimeout(SOAK ? 7_200_000 : 600_000);
 

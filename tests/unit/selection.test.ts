@@ -19,6 +19,10 @@ test("a small table has every row", () => {
   expect(sample("cuts", ROWS, 5, "1")).toEqual(ROWS);
 });
 
+test("the seed `all` takes every row", () => {
+  expect(sample("cuts", ROWS, 1, "all")).toEqual(ROWS);
+});
+
 test("a sample has the requested number of rows, without repetitions and in order", () => {
   fc.assert(
     fc.property(fc.nat({ max: 5 }), fc.nat(), (count, seed) => {

@@ -3,6 +3,7 @@
  * its deletions, and the hosts must then lose nothing that the question has not listed. The test
  * knows only the screen and the files on the hosts.
  */
+import { sample } from "../../sample";
 import { SELECTION, soakTest } from "../../selection";
 import { TwoStacks } from "./twoStacks";
 import type { Vms } from "./twoStacks";
@@ -129,10 +130,13 @@ describe.each(COMMANDS)("$words loses only what it has listed", (command) => {
   const moments = command.hasEngine ? [BEFORE_ANSWER, AT_ENGINE] : [BEFORE_ANSWER];
   const changes = command.hasEngine ? Object.keys(CHANGES).filter(isChange) : OF_PURGE;
   const rows = changes.flatMap((change) => moments.map((moment) => ({ change, moment })));
-  soakTest.each(rows)(`$change $moment (${SELECTION})`, async ({ change, moment }) => {
-    const { lost } = await attempt(command, moment, change);
-    const isNeeded = change === "an up takes old back" && !command.hasEngine;
-    const isProtected = change === "the site protects all" && moment === BEFORE_ANSWER;
-    if (isNeeded || isProtected) expect(lost).toEqual([]);
-  });
+  soakTest.each(sample(command.words, rows, 2))(
+    `$change $moment (${SELECTION})`,
+    async ({ change, moment }) => {
+      const { lost } = await attempt(command, moment, change);
+      const isNeeded = change === "an up takes old back" && !command.hasEngine;
+      const isProtected = change === "the site protects all" && moment === BEFORE_ANSWER;
+      if (isNeeded || isProtected) expect(lost).toEqual([]);
+    },
+  );
 });

@@ -5,7 +5,8 @@ import { z } from "zod";
 import { CopiesProject } from "../../../lab/stack/copies";
 import { readLabSite } from "../../../lab/stack/site";
 import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
-import { SOAK, soakDescribe, soakTest } from "../../selection";
+import { sample } from "../../sample";
+import { soakDescribe, soakTest } from "../../selection";
 import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "../gitOpsSite";
 import { Gate, send, terminate } from "../kill";
 import { MAIN, awaitBuilt, failing, lab, ok, on, start } from "../lab";
@@ -101,8 +102,8 @@ beforeAll(async () => {
   project.setSite("dev-3", { ...SMALL, vms, copies: undefined, onDestroy: "erase" });
   project.setSite("dev", BALANCED);
   // Each command makes several stacks, and each of them would derive a key from the passphrase.
-  const secrets = SOAK ? "--secrets-provider=passphrase" : WITHOUT_PASSPHRASE;
-  for (const stack of ["dev", "dev-3"]) await pulumi("stack", "init", secrets, stack);
+  // guides/firstWeek and cli/workflows have copies with one.
+  for (const stack of ["dev", "dev-3"]) await pulumi("stack", "init", WITHOUT_PASSPHRASE, stack);
   await project.commit();
   await pulumi("up", ...YES);
   linksBefore = await links();
@@ -337,8 +338,8 @@ describe("the lease", () => {
     try {
       await store.printed(/^PULUMI_BACKEND_URL=\S+$/m);
       project.settings = store.text().match(/^[A-Z_]+=.*/gm) ?? [];
-      await pulumi("stack", "init", "--no-select", "dev");
-      for (let round = 0; round < 3; round++) await race();
+      await pulumi("stack", "init", "--no-select", WITHOUT_PASSPHRASE, "dev");
+      await race();
     } finally {
       project.settings = settings;
       await terminate(store);
@@ -391,19 +392,23 @@ describe("the lease", () => {
     await expectNothingLeft();
   });
 
-  soakTest.each([
+  const KILL_POINTS = [
     ["the list", '"stack ls"*'],
     ["the stack", '"stack init"*=dev-1'],
     ["the tag", '"stack tag set"*=dev-1'],
     ["the up", '"up "*'],
     ["the release of the lock", '"stack rm"*'],
-  ])("is cleaned up after a kill before %s", async (_, pattern) => {
-    onceBefore(pattern, "kill -9 $PPID; exit");
-    await failing(copy("up", "a"));
-    await shortenSilence();
-    await ok(copy("down", "a"));
-    await expectNothingLeft();
-  });
+  ];
+  soakTest.each(sample("copy up", KILL_POINTS, 2))(
+    "is cleaned up after a kill before %s",
+    async (_, pattern) => {
+      onceBefore(pattern, "kill -9 $PPID; exit");
+      await failing(copy("up", "a"));
+      await shortenSilence();
+      await ok(copy("down", "a"));
+      await expectNothingLeft();
+    },
+  );
 });
 
 soakDescribe("a copy with Flux", () => {

@@ -7,6 +7,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { commands, read } from "../../documents";
 import { followProcedure } from "../../remedies/follow";
+import { sample } from "../../sample";
 import { soakTest } from "../../selection";
 import {
   NO_DATA,
@@ -238,7 +239,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     expect(await mutations("c1", end)).toEqual([]);
   });
 
-  soakTest("data is lost, a restore is killed, another one brings the cluster back", async () => {
+  soakTest("data is lost, and the commands of the guide bring the cluster back", async () => {
     await kubectl("c1", "create configmap after --from-literal=a=b");
     for (const name of controllers) await wipeData(name);
     const [list = [], fetch = [], restore = [], join] = section("Restore the cluster");
@@ -246,7 +247,6 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     // Without the cluster.
     for (const words of [list, fetch]) await ok(run(words));
     expect(await failingUp()).toContain("no controller of the cluster answers");
-    for (const step of STEPS) await killed([...restore, "--yes"], step);
     await ok(run([...restore, "--yes"]));
     await up();
     await awaitNodes("c1", workers);
@@ -293,7 +293,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
 
   soakTest("a backup is killed: the next one succeeds", () => cutBackup(kill));
 
-  soakTest.each(Object.entries(CUTS))(
+  soakTest.each(sample("a restore", Object.entries(CUTS), 1))(
     "a backup and each step of a restore, when %s: the next one succeeds",
     async (_, cut) => {
       await cutBackup(cut);

@@ -14,8 +14,16 @@ const LEAVING_C2 = [
   { at: API, text: "DELETE etcdmembers" },
 ];
 
-/** clusters/crashes.test.ts interrupts the `covered` steps on a worker. */
 const PASSAGES: Passage[] = [
+  {
+    title: "a controller loses its role",
+    host: "hv2",
+    from: clusterSite(THREE),
+    to: clusterSite(THREE, { plain: ["c2"] }),
+    controllers: ["c1", "c3"],
+    workers: ["w1"],
+    steps: [...LEAVING_C2, switched("c2")],
+  },
   {
     title: "a controller joins",
     host: "hv2",
@@ -24,7 +32,6 @@ const PASSAGES: Passage[] = [
     controllers: CONTROLLERS,
     workers: ["w1"],
     steps: [...joining("c2"), { at: "c2", text: "making the identity" }],
-    covered: ["switching from", "setting the state of k0s aside", "invalidating the join token"],
     rejoins: "c2",
   },
   {
@@ -35,17 +42,6 @@ const PASSAGES: Passage[] = [
     controllers: ["c1", "c3"],
     workers: ["w1"],
     steps: LEAVING_C2,
-    covered: ["ending the containers"],
-  },
-  {
-    title: "a controller loses its role",
-    host: "hv2",
-    from: clusterSite(THREE),
-    to: clusterSite(THREE, { plain: ["c2"] }),
-    controllers: ["c1", "c3"],
-    workers: ["w1"],
-    steps: [...LEAVING_C2, switched("c2")],
-    covered: ["ending the containers", "switching from"],
   },
 ];
 

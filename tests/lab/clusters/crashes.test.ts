@@ -17,6 +17,16 @@ const STOPPING_W1 = [
 
 const PASSAGES: Passage[] = [
   {
+    title: "a worker loses its role",
+    host: "hv1",
+    from: clusterSite(ONE),
+    to: clusterSite(ONE, { plain: ["w1"] }),
+    controllers: ["c1"],
+    workers: [],
+    steps: [...DRAINING, ...STOPPING_W1, switched("w1")],
+    drains: true,
+  },
+  {
     title: "a worker joins",
     host: "hv1",
     from: clusterSite(ONE, { plain: ["w1"] }),
@@ -24,8 +34,6 @@ const PASSAGES: Passage[] = [
     controllers: ["c1"],
     workers: ["w1"],
     steps: joining("w1"),
-    // By clusters/controllerCrashes.test.ts.
-    covered: ["recording the cluster", "replacing the join token"],
     rejoins: "w1",
   },
   {
@@ -36,16 +44,6 @@ const PASSAGES: Passage[] = [
     controllers: ["c1"],
     workers: [],
     steps: [...DRAINING, ...STOPPING_W1],
-    drains: true,
-  },
-  {
-    title: "a worker loses its role",
-    host: "hv1",
-    from: clusterSite(ONE),
-    to: clusterSite(ONE, { plain: ["w1"] }),
-    controllers: ["c1"],
-    workers: [],
-    steps: [...DRAINING, ...STOPPING_W1, switched("w1")],
     drains: true,
   },
   {
@@ -63,8 +61,6 @@ const PASSAGES: Passage[] = [
       { at: "c1", text: "recording the cluster" },
       { at: "c1", text: "making the identity" },
     ],
-    // By tests/scripts/k0sGuest.test.ts.
-    covered: ["recording the cluster", "making the identity"],
     founds: true,
   },
 ];

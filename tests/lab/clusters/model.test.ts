@@ -22,10 +22,11 @@ import {
 import { Gate, PROVIDER, gone, processesBelow, send, startUp } from "../kill";
 import { answers, cancel, expectNoChanges, lab, ok, program, reboot, up } from "../lab";
 import { SiteCopy } from "../site";
-import { Command } from "../modelCommand";
+import { Command, sequencesOf } from "../modelCommand";
 import { soakTest } from "../../selection";
 
-const MOST_COMMANDS = 8;
+/** Each costs minutes. Every soak run draws other ones. */
+const COMMANDS = 3;
 const CONTROLLERS = ["c1", "c2", "c3"];
 const WORKERS = ["w1", "w2"];
 const HOST_OF: Readonly<Record<string, string>> = { c1: "hv1", c2: "hv2", c3: "hv1" };
@@ -162,15 +163,15 @@ soakTest(
     const world = new World();
     try {
       await world.start();
-      const row = fc.commands(commands, { maxCommands: MOST_COMMANDS, size: "max" });
+      const row = sequencesOf(commands, COMMANDS);
       await fc.assert(
         fc.asyncProperty(row, (sequence) =>
           fc.asyncModelRun(() => ({ model: {}, real: world }), sequence),
         ),
-        // The next sequence would continue from this one, so a failed one cannot be shrunk.
+        // A shorter sequence would continue from this one, so a failed one cannot be shrunk.
         {
           seed: Number(process.env["MODEL_SEED"] ?? 20261220),
-          numRuns: 2,
+          numRuns: 1,
           endOnFailure: true,
           verbose: true,
         },

@@ -1,7 +1,8 @@
 /**
- * The guards of quorum and the everyday changes of members, in one cluster of three controllers and
- * two workers. Each test begins where the previous one has ended. members.test.ts has the variants.
+ * Three controllers with real etcd, and two workers: they join, change in turn, and leave. Each
+ * test begins where the previous one has ended. members.test.ts has the variants.
  */
+import { soakTest } from "../../selection";
 import { AGE_KEY } from "../../unit/site/cluster/cases";
 import { PROVIDER_USER, audited } from "../audit";
 import {
@@ -21,27 +22,18 @@ import {
 } from "../cluster";
 import { Gate, killAt } from "../kill";
 import { bootId, expectNoChanges, failingPreview, failingUp, on, up } from "../lab";
-import { GOOD, SYSTEM } from "../ownSystem";
-import { FlakeCopy, SiteCopy } from "../site";
+import { SiteCopy } from "../site";
 
 const CONTROLLERS = ["c1", "c2", "c3"];
 const WORKERS = ["w1", "w2"];
 const MEMBERS = [...CONTROLLERS, ...WORKERS];
 
-const flake = new FlakeCopy();
 const site = new SiteCopy(false, {
   ...clusterSite({ controllers: CONTROLLERS.length, workers: WORKERS.length }),
-  flake: flake.reference,
   "cluster.backup": { recipients: [AGE_KEY] },
   "cluster.maxUnavailable": 1,
 });
 let ca: string;
-
-/** Only hv2 may reboot: it has c2 and w2, while hv1 has two of three controllers. */
-const SYSTEMS = {
-  "hypervisors.hv1.system": { ...SYSTEM, rebootPolicy: "never" },
-  "hypervisors.hv2.system": { ...SYSTEM, rebootPolicy: "ifRequired" },
-};
 
 const boots = (names: readonly string[]): Promise<string[]> => Promise.all(names.map(bootId));
 
@@ -53,11 +45,8 @@ async function expectWhole(): Promise<void> {
 }
 
 useCluster(site);
-afterAll(() => flake.remove());
 
 test("all members join from nothing by one up, and no token is left", async () => {
-  flake.write("hypervisor/start.sh", GOOD);
-  await site.set(SYSTEMS);
   await up();
   ca = await caFingerprint("c1");
   await expectWhole();
@@ -65,49 +54,6 @@ test("all members join from nothing by one up, and no token is left", async () =
   for (const member of ["c2", "w1"]) {
     expect(await on(member, "base64 -d /etc/k0s/k0stoken | gzip -dc")).toContain("000000.0000");
   }
-});
-
-describe("a new kernel of the hypervisors", () => {
-  beforeAll(() => flake.write("hypervisor/kernel", "lab kernel of a host with members\n"));
-
-  test("a budget and a pod without a controller refuse the drain of hv2", async () => {
-    await kubectl("c1", "cordon w1");
-    await kubectl("c1", "create deployment web --image=web");
-    await kubectl("c1", "create pdb web --selector=app=web --min-available=1");
-    await kubectl("c1", `run debug --image=web --overrides='{"spec":{"nodeName":"w2"}}'`);
-    await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
-    await kubectl("c1", "uncordon w1");
-    const before = await boots(["hv2", "c2", "w2"]);
-    const text = await failingUp().finally(() => kubectl("c1", "delete pdb/web pod/debug"));
-    expect(text).toMatch(/w2 cannot be drained, .*PodDisruptionBudget default\/web/);
-    expect(text).toMatch(/w2 cannot be drained, .*default\/debug/);
-    expect(await boots(["hv2", "c2", "w2"])).toEqual(before);
-    await expectWhole();
-  });
-
-  test("hv2 reboots after its members are drained, and the API answers all the time", async () => {
-    const boot = await bootId("hv2");
-    const asks =
-      "rm -f /run/asks /run/fails; touch /run/asks; while [ -e /run/asks ]; do " +
-      "k0s kubectl get nodes --request-timeout=20s >/dev/null 2>>/run/fails; sleep 2; done";
-    await on("c1", `systemd-run -q -E PATH --collect sh -c '${asks}'`);
-    await up();
-    expect(await on("c1", "rm /run/asks; cat /run/fails")).toBe("");
-    expect(await bootId("hv2")).not.toBe(boot);
-    expect(await on("hv2", "readlink -f /run/booted-system /run/current-system | uniq")).toMatch(
-      /^\S+$/,
-    );
-    await expectWhole();
-    const nodes = "get pods -l app=web -o jsonpath='{.items[*].spec.nodeName}'";
-    expect(await kubectl("c1", nodes)).toBe("w1");
-  });
-
-  test("a layout in which the reboot costs the quorum is refused in the preview", async () => {
-    await site.set({ ...SYSTEMS, "hypervisors.hv1.system.rebootPolicy": "ifRequired" });
-    const text = await failingPreview();
-    expect(text).toMatch(/hv1: cannot reboot: .* quorum: c1 and c3 are 2 of its 3 controllers/);
-    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or spread the controllers/);
-  });
 });
 
 // tests/unit/remedies/refusals.test.ts has the other refusals of a plan.
@@ -118,14 +64,14 @@ test("the preview refuses a change in which two of three controllers leave", asy
   );
 });
 
-test("a controller whose disk is lost is replaced by one up of the same site", async () => {
+soakTest("a controller whose disk is lost is replaced by one up of the same site", async () => {
   await site.reset();
   await loseDisk("hv1", "c3");
   await up();
   await expectWhole();
 });
 
-test("a VM that does not come up is rolled back, and no other member changes", async () => {
+soakTest("a VM that does not come up is rolled back, and no other member changes", async () => {
   for (const host of ["hv1", "hv2"]) await on(host, "mkdir -p /srv/empty");
   const before = await boots(MEMBERS);
   // A share below a file: the VMM fails. Either controller can reach the queue first.

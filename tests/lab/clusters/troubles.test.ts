@@ -1,6 +1,6 @@
 /**
  * Troubles of a small cluster in daily use. The preview names each, and its remedy ends with an
- * empty preview. Each scenario ends in the state in which it began.
+ * empty preview. Each scenario ends with the site of `siteWith`.
  */
 import { awaitNodes, useCluster } from "../cluster";
 import { expectNoChanges } from "../lab";

@@ -13,6 +13,7 @@ import {
   treeObjects,
 } from "../../fixtures/gitops-trees/trees";
 import { makeChart } from "../../kube/chart";
+import { sample } from "../../sample";
 import { SELECTION, soakTest } from "../../selection";
 import { ApiGate } from "../apiGate";
 import { clusterSite, kubectl, useCluster } from "../cluster";
@@ -204,12 +205,13 @@ async function removeFlux(): Promise<void> {
   );
 }
 
-const rows = [SEED, PUSH, HAND_OVER].flatMap((passage) =>
+const rowsOf = (passage: Passage) =>
   passage.steps.map((step, index) => {
     const number = passage.steps.slice(0, index + 1).filter((one) => one === step).length;
     return { passage, step, number, title: passage.title };
-  }),
-);
+  });
+
+const rows = [SEED, PUSH, HAND_OVER].flatMap((one) => sample(one.title, rowsOf(one), 1));
 
 let count = 0;
 

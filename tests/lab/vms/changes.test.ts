@@ -1,7 +1,7 @@
 /**
  * docs/changes.md is true: one change of each key, on a VM in some state. What the preview shows is
  * what happens, the guest answers at the address of the site and has its data, the second preview
- * is empty, and the change back works too.
+ * is empty, and the change back has the effect that the table says.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -298,6 +298,8 @@ async function changeAndBack(row: Row): Promise<void> {
   if (isFinal !== true) {
     const now = after(vm, effect);
     const back = effect === "refused" ? "nothing" : effectBack(key, now, effect);
-    await change(base, back);
+    const before = await boot();
+    await converge(base);
+    await expectHappened(back, before, String(site.get("vms.kw1.ip")));
   }
 }

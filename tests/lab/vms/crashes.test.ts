@@ -20,7 +20,7 @@ import { journalEnd, mutations } from "../journal";
 import { answers, cancel, expectNoChanges, on, reboot, state, until, up } from "../lab";
 import type { Started } from "../lab";
 import { SiteCopy, ONLY_KW2 } from "../site";
-import { stepsUpTo } from "../../sample";
+import { sample, stepsUpTo } from "../../sample";
 import { soakTest } from "../../selection";
 
 const site = new SiteCopy(false, ONLY_KW2);
@@ -143,7 +143,8 @@ const CTRL_C_TWICE: Cut = {
 describe("the provider is killed", () => {
   // The host finishes an operation without the provider, so one step of each resource is enough.
   // The test "while its VM starts" does this for the VM.
-  soakTest.each(["GC root kw7/runner", "creating volume kw7.var"])("at %s", async (text) => {
+  const ofCreate = ["GC root kw7/runner", "creating volume kw7.var"];
+  soakTest.each(sample("a create", ofCreate, 1))("at %s", async (text) => {
     await site.set(there);
     await killedAt(gate, text);
     await expectNoChanges();
@@ -165,7 +166,7 @@ describe("the provider is killed", () => {
     ["moving a volume to the trash", kept("trash"), {}, "moving volume kw7.var"],
     ["retaining a volume", kept("retain"), {}, "keeping volume kw7.var"],
   ];
-  for (const [title, from, to, text] of ONE_STEP) {
+  for (const [title, from, to, text] of sample("one step", ONE_STEP, 1)) {
     const run = async (): Promise<void> => {
       await site.set({ ...from });
       await up();
@@ -257,7 +258,10 @@ describe("a run is cut in another way", () => {
     ["the provider ends when the engine is killed", killed(ENGINE)],
   ])("%s", (_, cut) => cutAt(START, there, cut));
 
-  soakTest.each([1, START])("the next up continues after a reboot at step %i", rebootAt);
+  soakTest.each(sample("a reboot", [1, START], 1))(
+    "the next up continues after a reboot at step %i",
+    rebootAt,
+  );
 });
 
 async function rebootAt(step: number): Promise<void> {

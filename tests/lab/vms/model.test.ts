@@ -9,11 +9,11 @@ import { z } from "zod";
 import { Gate, PROVIDER, cutLinks, gone, processesBelow, send, startUp } from "../kill";
 import { STACK, STACK_NAME, destroy, expectNoChanges, ok, on, pulumi, state, up } from "../lab";
 import { SiteCopy } from "../site";
-import { Command } from "../modelCommand";
+import { Command, sequencesOf } from "../modelCommand";
 import { soakDescribe } from "../../selection";
 
 const ROWS = 1;
-const MOST_COMMANDS = 12;
+const COMMANDS = 4;
 const TIMEOUT_MS = 3_600_000;
 
 const DIRECTORY = "/var/lib/microvms/kw8";
@@ -208,13 +208,10 @@ soakDescribe("one VM", () => {
       const world = new World();
       await world.start();
       await fc.assert(
-        fc.asyncProperty(
-          fc.commands(commands, { maxCommands: MOST_COMMANDS, size: "max" }),
-          async (row) => {
-            await fc.asyncModelRun(() => ({ model: {}, real: world }), row);
-            await world.end();
-          },
-        ),
+        fc.asyncProperty(sequencesOf(commands, COMMANDS), async (row) => {
+          await fc.asyncModelRun(() => ({ model: {}, real: world }), row);
+          await world.end();
+        }),
         // Each sequence continues from the previous one, so a failed sequence cannot be shrunk.
         // Each run has the same sequences, unless MODEL_SEED is set. A soak run sets it.
         {

@@ -1,8 +1,10 @@
 /**
  * Crash rows of members. The provider or the engine is killed, connections are cut, or the
- * hypervisor reboots, before each change that a member makes on its host, in its guest or through
- * the API. The next `up` converges.
+ * hypervisor reboots, before a change that a member makes on its host, in its guest or through the
+ * API. The next `up` converges. The unit tests of `k0sNode` and tests/scripts/k0sGuest.test.ts
+ * continue from the interrupted steps without a lab, so a soak run draws one row of each passage.
  */
+import { isDeepStrictEqual } from "node:util";
 import { sample } from "../../../sample";
 import { SELECTION, soakTest } from "../../../selection";
 import { ApiGate } from "../../apiGate";
@@ -66,8 +68,6 @@ export interface Passage {
   workers: string[];
   /** In their order. */
   steps: Step[];
-  /** Texts of the steps that a soak run does not interrupt, because another test does. */
-  covered?: string[];
   /** It begins without a cluster, and with nothing that is left of an earlier one. */
   founds?: true;
   /** The member that joins. It has the data of an earlier membership. */
@@ -107,13 +107,17 @@ const WEB = JSON.stringify({
 const hasData = async (guest: string): Promise<boolean> =>
   (await on(guest, "ls /var/lib/k0s/pulumi-microvm/cluster.json 2>/dev/null || true")) !== "";
 
+/** The site of the last passage that has ended right. The next one may begin there. */
+let converged: Passage["to"] | undefined;
+
 /** Converges to the start of a passage. Returns the CA of its cluster, if there is one. */
 async function begin(passage: Passage): Promise<string | undefined> {
   const { from, to, founds, rejoins, drains, controllers } = passage;
   await cancel();
   if (founds) await destroy();
-  await site.set(from);
-  await up();
+  const isThere = isDeepStrictEqual(converged, from);
+  converged = undefined;
+  if (!isThere) await site.set(from).then(() => up());
   if (founds) {
     // The journal counts foundings also after a reboot.
     await on("c1", "mkdir -p /var/log/journal; journalctl --flush");
@@ -166,13 +170,12 @@ async function expectRight(passage: Passage, before: string | undefined): Promis
   else expect(total).toBeLessThanOrEqual(1);
   await expectNoTokens("c1");
   await expectNoChanges();
+  converged = passage.to;
 }
 
-const rowsOf = (passages: Passage[]) =>
-  passages.flatMap((passage) =>
-    passage.steps.flatMap((step) =>
-      CUTS.map((cut) => ({ passage, step, cut, title: titleOf(passage, step, cut) })),
-    ),
+const rowsOf = (passage: Passage) =>
+  passage.steps.flatMap((step) =>
+    CUTS.map((cut) => ({ passage, step, cut, title: titleOf(passage, step, cut) })),
   );
 const titleOf = ({ title }: Passage, { at, text }: Step, cut: Cut): string =>
   `${title}: ${cut.title} at "${text}" (${at})`;
@@ -208,24 +211,14 @@ async function expectEveryStep(passage: Passage): Promise<void> {
   await expectRight(passage, before);
 }
 
-/** One row for each step that is not `covered`. A step that passages share counts once. */
-function eachStepOnce(passages: Passage[]): ReturnType<typeof rowsOf> {
-  const rows = rowsOf(passages).filter(
-    ({ passage, step }) => !passage.covered?.includes(step.text),
-  );
-  return [...new Set(rows.map(({ step }) => step))].flatMap((step) => {
-    const ofStep = rows.filter((row) => row.step === step);
-    return sample(`${step.at} ${step.text}`, ofStep, 1);
-  });
-}
-
-/** The tests of these passages. TEST_SEED selects how each step is interrupted. */
+/** The tests of these passages. One that begins where the previous one ends saves an `up`. */
 export function crashRows(passages: Passage[]): void {
-  soakTest.each(eachStepOnce(passages))(`$title (${SELECTION})`, ({ passage, step, cut }) =>
-    cutAt(passage, step, cut),
-  );
   soakTest.each(passages)(
     `the table has every step of an undisturbed run: $title (${SELECTION})`,
     expectEveryStep,
+  );
+  const rows = passages.flatMap((passage) => sample(passage.title, rowsOf(passage), 1));
+  soakTest.each(rows)(`$title (${SELECTION})`, ({ passage, step, cut }) =>
+    cutAt(passage, step, cut),
   );
 }

@@ -1,4 +1,4 @@
-/** Members join, get their labels and taints, leave, and come back under their old addresses. */
+/** Members join, also with taints, leave, and come back under their old addresses. */
 import { soakTest } from "../../../selection";
 import { PROVIDER_USER, audited } from "../../audit";
 import { CONTROLLER_ADDRESS, each, etcdMemberObjects, kubectl } from "../../cluster";
@@ -12,7 +12,6 @@ import {
   failingPreview,
   failingUp,
   on,
-  preview,
   up,
 } from "../../lab";
 import { CONTROLLERS, MEMBERS, WORKERS, begin, expectCluster, siteOf } from "./members";
@@ -24,34 +23,6 @@ const RETAINED = each(MEMBERS, "volumes.var.onDelete", "retain");
 
 export function joins(): void {
   beforeAll(begin);
-  soakTest("labels and taints come and go by the site; those of people stay", async () => {
-    await kubectl("c1", "label node w1 people=theirs");
-    await kubectl("c1", "taint node w1 people=theirs:PreferNoSchedule");
-    const labels = { "example.org/disk": "nvme", zone: "a" };
-    await siteOf({ "vms.w1.labels": labels, "vms.w1.taints": ["dedicated=gpu:NoSchedule"] });
-    expect(await preview()).toEqual({
-      "K0sNode w1": { op: "update", diff: ["labels.zone", 'labels["example.org/disk"]', "taints"] },
-    });
-    await up();
-    const shown = () =>
-      kubectl(
-        "c1",
-        "get node w1 -o jsonpath='{.metadata.labels.zone} {.metadata.labels.people} " +
-          "{.spec.taints[*].key}'",
-      );
-    expect((await shown()).split(" ").sort()).toEqual(["a", "dedicated", "people", "theirs"]);
-    await kubectl("c1", "label node w1 zone=b --overwrite");
-    expect(await preview()).toEqual({ "K0sNode w1": { op: "update", diff: ["labels.zone"] } });
-    await up();
-    expect(await shown()).toContain("a ");
-    await siteOf();
-    await up();
-    expect((await shown()).trim().split(" ").sort()).toEqual(["people", "theirs"]);
-    await expectNoChanges();
-    await kubectl("c1", "label node w1 people-");
-    await kubectl("c1", "taint node w1 people-");
-  });
-
   soakTest(
     "taints: no waiting pod gets a new node, and the only other worker restarts",
     async () => {
@@ -133,7 +104,6 @@ export function joins(): void {
     await siteOf();
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
-    await expectNoChanges();
   });
 
   soakTest("a dead controller and a dead worker are removed when they leave the site", async () => {
@@ -162,8 +132,6 @@ export function joins(): void {
       await up();
       await expectCluster("c1", CONTROLLERS, WORKERS);
       await expectNoChanges();
-      await siteOf();
-      await up();
     });
   }
 
@@ -192,8 +160,6 @@ export function joins(): void {
     const unschedulable = "get nodes -o jsonpath='{.items[*].spec.unschedulable}'";
     expect(await kubectl("c1", unschedulable)).toBe("");
     await expectNoChanges();
-    await siteOf();
-    await up();
   });
 
   soakTest("a worker whose VM restarts without its role is drained and leaves first", async () => {

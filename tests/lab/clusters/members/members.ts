@@ -18,16 +18,12 @@ export function siteOf(changes: Record<string, unknown> = {}, without: string[] 
   return site.set({ ...clusterSite(SHAPE, { without }), ...base, ...changes });
 }
 
-export async function found(): Promise<void> {
-  await up();
-  ca = await caFingerprint("c1");
-}
-
-/** For a row that runs alone: no test before it has founded the cluster. */
+/** Founds the cluster, unless an earlier test has. So a row can also run alone. */
 export async function begin(): Promise<void> {
   if (ca !== "") return;
   await siteOf();
-  await found();
+  await up();
+  ca = await caFingerprint("c1");
 }
 
 /** The cluster is the one that was founded, and has exactly these members. */

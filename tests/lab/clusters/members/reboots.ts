@@ -2,6 +2,7 @@
  * A hypervisor with members of a cluster reboots for another kernel: they are drained first, and
  * the cluster keeps running. People drain a hypervisor by hand.
  */
+import { sample } from "../../../sample";
 import { soakDescribe, soakTest } from "../../../selection";
 import { ApiGate } from "../../apiGate";
 import { awaitNodes, clusterSite, kubectl } from "../../cluster";
@@ -102,21 +103,28 @@ export function reboots(): void {
     await on("hv1", `${booted}/bin/switch-to-configuration boot`);
   });
 
-  soakTest("a drain that a budget refuses leaves the host and its nodes as they were", async () => {
-    await kubectl("c1", "cordon w1");
-    await apply(web(2));
-    await kubectl("c1", AVAILABLE);
-    await kubectl("c1", "uncordon w1");
-    expect(await podNodes()).toEqual(["w2", "w3"]);
-    const boots = await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")]);
-    setKernel();
-    await want();
-    const refusal = /w2 and w3 cannot be drained, because of PodDisruptionBudget default\/web/;
-    expect(await failingPreview()).toMatch(refusal);
-    expect(await failingUp()).toMatch(refusal);
-    expect(await heldNodes()).toBe("");
-    expect(await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")])).toEqual(boots);
-  });
+  soakTest(
+    "a budget and a pod without a controller refuse the drain, and no node changes",
+    async () => {
+      await kubectl("c1", "cordon w1");
+      await apply(web(2));
+      await kubectl("c1", AVAILABLE);
+      await kubectl("c1", "uncordon w1");
+      expect(await podNodes()).toEqual(["w2", "w3"]);
+      await kubectl("c1", `run debug --image=web --overrides='{"spec":{"nodeName":"w2"}}'`);
+      const boots = await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")]);
+      setKernel();
+      await want();
+      const texts = [await failingPreview(), await failingUp()];
+      await kubectl("c1", "delete pod debug");
+      for (const text of texts) {
+        expect(text).toMatch(/cannot be drained, .*PodDisruptionBudget default\/web/);
+        expect(text).toMatch(/cannot be drained, .*default\/debug/);
+      }
+      expect(await heldNodes()).toBe("");
+      expect(await Promise.all([bootId("hv2"), bootId("c2"), bootId("w2")])).toEqual(boots);
+    },
+  );
 
   soakTest(
     "hv2 reboots after its members are drained, and the API answers all the time",
@@ -145,6 +153,13 @@ export function reboots(): void {
       });
     },
   );
+
+  soakTest("a layout in which the reboot costs the quorum is refused in the preview", async () => {
+    await want({ "hypervisors.hv1.system": system("ifRequired") });
+    const text = await failingPreview().finally(() => want());
+    expect(text).toMatch(/hv1: cannot reboot: .* quorum: c1 and c3 are 2 of its 3 controllers/);
+    expect(text).toMatch(/rebootPolicy: never for this hypervisor, or spread the controllers/);
+  });
 
   soakTest(
     "people drain and undrain a hypervisor; an up in between leaves it drained",
@@ -185,11 +200,12 @@ export function reboots(): void {
       await host.remove();
     });
 
-    test.each<[string, Gate, string]>([
+    const steps: [string, Gate, string][] = [
       ["a pod is evicted", api, "CREATE pods/eviction web"],
       ["the host goes down", host, "rebooting into"],
       ["the boot is confirmed", host, "the default of the next boot"],
-    ])("%s", async (_, gate, text) => {
+    ];
+    test.each(sample("a reboot", steps, 1))("%s", async (_, gate, text) => {
       await kubectl("c1", "cordon w1");
       await kubectl("c1", "rollout restart deployment/web");
       await kubectl("c1", "rollout status deployment/web --timeout=60s");

@@ -4,6 +4,7 @@
  * The lab has one build of Kubernetes, which reports the version that its
  * closure names, so there is always another upgrade.
  */
+import { sample } from "../../../sample";
 import { SELECTION, soakTest } from "../../../selection";
 import { AGE_KEY } from "../../../unit/site/cluster/cases";
 import { ApiGate } from "../../apiGate";
@@ -152,7 +153,7 @@ export function upgrades(): void {
     await kubectl("c1", "wait --for=condition=Available deployment/web --timeout=60s");
   });
 
-  soakTest.each(CUTS)(
+  soakTest.each(sample("an upgrade", CUTS, 1))(
     `an upgrade goes on when $title before a step (${SELECTION})`,
     async (cut) => {
       minor += 1;

@@ -8,7 +8,7 @@ import {
 } from "../../cluster";
 import { expectNoChanges, failingPreview, on, previewText, up } from "../../lab";
 import { soakTest } from "../../../selection";
-import { growController, siteWith } from "./site";
+import { growController, readdressController, siteWith } from "./site";
 
 const WORKERS = ["w1", "w2"];
 const NEW_ADDRESS = CONTROLLER_ADDRESS(5);
@@ -79,14 +79,10 @@ export function onlyController(): void {
   soakTest("that way gives it a new ip, and the cluster keeps its objects", async () => {
     const ca = await caFingerprint("c1");
     await kubectl("c1", "create configmap kept");
-    for (const [from, to] of [
-      [CONTROLLER_ADDRESS(1), NEW_ADDRESS],
-      [NEW_ADDRESS, CONTROLLER_ADDRESS(1)],
-    ] as const) {
-      await moveOverSecondController(from, to);
-      await expectMembers("c1", { controllers: ["c1"], workers: WORKERS, ca });
-      await expectNoChanges();
-    }
+    await moveOverSecondController(CONTROLLER_ADDRESS(1), NEW_ADDRESS);
+    readdressController(NEW_ADDRESS);
+    await expectMembers("c1", { controllers: ["c1"], workers: WORKERS, ca });
+    await expectNoChanges();
     await kubectl("c1", "delete configmap kept");
   });
 }

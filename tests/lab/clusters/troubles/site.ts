@@ -10,6 +10,11 @@ export function growController(size: string): void {
   SMALL_CLUSTER["vms.c1.volumes.var.size"] = size;
 }
 
+/** Gives c1 this address in all later sites. */
+export function readdressController(ip: string): void {
+  SMALL_CLUSTER["vms.c1.ip"] = ip;
+}
+
 /** Writes the site of this cluster with these changes. */
 export const siteWith = (changes: Record<string, unknown> = {}): Promise<void> =>
   site.set({ ...SMALL_CLUSTER, ...changes });

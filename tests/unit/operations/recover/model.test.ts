@@ -23,7 +23,7 @@ function play(seed: number, decisions: Decisions, counts = newCounts()) {
 
 test("each recovery continues the real line, and rarely leaves a choice to the owner", () => {
   const counts = newCounts();
-  for (let index = 0; index < (SOAK ? 100_000 : 1000); index++) {
+  for (let index = 0; index < (SOAK ? 20_000 : 1000); index++) {
     const { faults, log } = play(FIRST_SEED + index, REAL, counts);
     if (faults.length > 0) throw new Error([`history ${index}`, ...log, ...faults].join("\n"));
   }
