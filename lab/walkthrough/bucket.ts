@@ -36,9 +36,10 @@ export class Bucket {
   }
 
   private wrapRestic(): void {
-    const restic = shellWord(findProgram("restic") ?? "restic is not on PATH");
+    const restic = findProgram("restic");
+    if (restic === undefined) throw new Error("restic is not on PATH");
     const proxy = `HTTP_PROXY=http://${LISTENS} NO_PROXY= no_proxy=`;
-    const script = `#!/bin/sh\n${proxy} exec ${restic} "$@"\n`;
+    const script = `#!/bin/sh\n${proxy} exec ${shellWord(restic.file)} "$@"\n`;
     mkdirSync(this.programs, { recursive: true });
     writeFileSync(join(this.programs, "restic"), script, { mode: 0o755 });
   }
