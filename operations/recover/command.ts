@@ -24,7 +24,7 @@ import type { RecoveryOptions, RecoveryPlan } from "./plan";
 import { formatRecoveryPlan } from "./planText";
 import { describeRecoveryEnding } from "./result";
 import { changedSincePlan, requireSameSite } from "./runs";
-import { refuseAnsweringVms, surveySite } from "./site";
+import { readSite, refuseAnsweringVms, surveySite } from "./site";
 import { withStackForRecovery } from "./stack";
 import { carryOutRecovery } from "./steps";
 
@@ -129,7 +129,9 @@ async function requireSameLosses(
   await requireSameSite(site);
   await withSiteHosts(site, async (context) => {
     const earlier = plan.survey;
-    const survey = await surveySite(context, site, state, { ...earlier.choices, scratch, earlier });
+    const reading = await readSite(context, site, state);
+    const options = { ...earlier.choices, scratch, earlier };
+    const survey = await surveySite(context, site, reading, options);
     const losses = findSiteLosses(survey);
     const listOld = (one: SiteSurvey): unknown[] =>
       listAbandonedInTheWay(one).map(({ name, born, lastWrite }) => [name, born, lastWrite]);

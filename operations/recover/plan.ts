@@ -41,7 +41,7 @@ import {
   refuseUnreadWorkers,
   refuseWithoutLostCluster,
 } from "./refusals";
-import { refuseAnsweringVms, surveySite } from "./site";
+import { readSite, refuseAnsweringVms, surveySite } from "./site";
 import type { OwnerChoices } from "./vmText";
 
 export interface RecoveryOptions extends OwnerChoices {
@@ -113,10 +113,11 @@ async function observeDamage(
   state: StackState | undefined,
   options: RecoveryOptions & { scratch: string },
 ): Promise<Damage> {
+  const reading = await readSite(context, site, state);
   const record = await readRecoveryRecord(context);
   // In a repeated command, these names would mean the new VMs. The marks tell of the old ones.
   const abandon = (options.abandon ?? []).filter((vm) => !record?.lostVms.includes(vm));
-  const survey = await surveySite(context, site, state, { ...options, abandon });
+  const survey = await surveySite(context, site, reading, { ...options, abandon });
   const losses = findSiteLosses(survey);
   const damage = { survey, losses, record, live: undefined };
   if (!survey.members.some(({ answers }) => answers)) return damage;

@@ -33,14 +33,13 @@ export const surveySiteMembers = (
 /** `scratch`: a private directory. `earlier`: a survey whose list of backups still holds. */
 type SurveyOptions = OwnerChoices & { scratch: string; earlier?: WitnessBackups };
 
-/** Throws if a host is silent. */
+/** Tells the site's VMs from abandoned ones. It may ask the backups for that. */
 export async function surveySite(
   context: Context,
   site: SiteAccess,
-  state: StackState | undefined,
+  reading: Omit<SiteReading, "backups">,
   { lostDisk = [], keep = [], abandon = [], scratch, earlier }: SurveyOptions,
 ): Promise<SiteSurvey> {
-  const reading = await readSite(context, site, state);
   const isNeeded = earlier === undefined && !isAsRecorded(reading);
   const listed = isNeeded ? await listBackupsAsWitnesses(context, site, scratch) : earlier;
   const { backups = [], hasUnlistedBackups = false } = listed ?? {};
@@ -66,7 +65,8 @@ export function isAsRecorded({
   return Object.keys(recorded.hosts).every(isThere) && Object.entries(recorded.vms).every(hasVm);
 }
 
-async function readSite(
+/** Refuses if a host is silent. Call it first: other reads fail with advice that is for `up`. */
+export async function readSite(
   context: Context,
   { model, config }: SiteAccess,
   state: StackState | undefined,
