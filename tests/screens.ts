@@ -18,7 +18,8 @@ const VARYING: [RegExp, string][] = [
   [/\s+/g, " "],
   [/\bnpx /g, ""],
   [/\d{4}-\d\d-\d\d[ T][\d:.]+(Z| UTC)|\d{8}T\d{6}Z|\b\d+(m ago| minutes?)/g, "TIME"],
-  [/\bpvc-[\da-f-]{36}|\bage1\w+|\b[\da-f]{8,}\b(?!-)/g, "ID"],
+  // The end of a row can split the name of a volume.
+  [/\bpvc-( ?[\da-f-]){36}|\bage1\w+|\b[\da-f]{8,}\b(?!-)/g, "ID"],
   [/-[\da-z]{6,10}-[b-df-hj-np-tv-z\d]{5}\b/g, "-POD"],
   [/\b\d[\d.,]* ?([KMGT]iB|bytes?|v?CPU)\b/g, "SIZE"],
 ];

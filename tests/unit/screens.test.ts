@@ -44,6 +44,11 @@ test.each([
   ["The pod notes-5d8f7c9b6d-x2k4q", "The pod notes-67b9c44f8-bcdfg", true],
   ["npx pulumi-microvm --stack=lab up", "reading ... 1 s\npulumi-microvm --stack=lab3 up", true],
   ["2 CPU, kw1 2 vCPU", "16 CPU, kw1 4 vCPU", true],
+  [
+    "pvc-0b8a8d25-d494-40ee-8d9d-6f29\n58d74eea",
+    "pvc-810f1a6d-468a-494f-93bc-787b\nf1cda423",
+    true,
+  ],
   ["kw1 on hv1", "kw1 on hv2", false],
   ["1 fault", "2 faults", false],
   ["complete", "complete\nwarning", false],
