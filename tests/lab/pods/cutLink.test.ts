@@ -13,7 +13,7 @@ import { each, kubectl } from "../cluster";
 import { execute, expectNoChanges, ok, on, program, resultOf, startCli, until, up } from "../lab";
 import { RECOVER, cutLink, joinLink, killHost, reinstallHosts } from "../losses";
 import { rescueFiles } from "../returnedHost";
-import { PodSite, callApp } from "./podSite";
+import { PodSite, callApp, excludeFromBackups } from "./podSite";
 
 const SHOP = "30081";
 const manifests = (app: string) => readFileSync(join(__dirname, `${app}.yaml`), "utf8");
@@ -107,7 +107,8 @@ soakDescribe("a cut link", () => {
     await forgetNeighbours();
     const inShop = (words: string) => onOld("kc1", `k0s kubectl -n shop ${words}`);
     const spec = await inShop("get backups.k8up.io -o jsonpath={.items[0].spec}");
-    await inShop("annotate pvc notes k8up.io/backup=false");
+    // Its node is beyond the cut, so the Backup would wait for ever for a pod there.
+    await inShop(excludeFromBackups("notes"));
     await inShop(`create -f - <<'END'
 {"apiVersion": "k8up.io/v1", "kind": "Backup", "metadata": {"name": "old"}, "spec": ${spec}}\nEND`);
     await inShop("wait backups.k8up.io/old --for=condition=Completed --timeout=4m").catch(

@@ -25,7 +25,7 @@ import {
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { expectPodRunsLoadedImage } from "./loadedImage";
-import { PodSite, callApp, countPings } from "./podSite";
+import { PodSite, callApp, countPings, excludeFromBackups } from "./podSite";
 
 const HELLO = "30080";
 const SHOP = "30081";
@@ -287,7 +287,7 @@ soakTest("all hosts and the state are lost: the repository and the store are eno
 
 soakTest("without a backup of the cluster, a new one gets the data of the claims", async () => {
   await inApp("notes", "echo saved again >/data/text");
-  await kubectl("kc1", "-n shop annotate pvc data data-archive k8up.io/backup=false");
+  await kubectl("kc1", `-n shop ${excludeFromBackups("data", "data-archive")}`);
   await ok(program("pvc", "backup", "shop"));
   await inApp("notes", "echo newest >/data/text");
   await reinstallHosts("hv2");

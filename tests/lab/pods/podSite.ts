@@ -38,6 +38,10 @@ export const callApp = (place: string): Promise<string> =>
 
 export const countPings = async (): Promise<number> => Number(await execute(...CURL, MONITOR));
 
+/** Words for kubectl. With its usual field manager, Flux would remove the annotation again. */
+export const excludeFromBackups = (...claims: string[]): string =>
+  `annotate pvc ${claims.join(" ")} k8up.io/backup=false --field-manager=flux-client-side-apply`;
+
 export class PodSite {
   readonly gitOps = new LabGitOps();
   /** Those of the stack, also in base64. */
