@@ -22,6 +22,7 @@ const (
 	provisionerName    = "openebs.io/local"
 	volumesPath        = "/api/v1/persistentvolumes"
 	selectedNode       = "volume.kubernetes.io/selected-node"
+	askedProvisioner   = "volume.kubernetes.io/storage-provisioner"
 	provisionedBy      = "pv.kubernetes.io/provisioned-by"
 )
 
@@ -181,7 +182,8 @@ func provisionClaims(ctx context.Context, client *kubeClient, source volumeSourc
 }
 
 func provision(ctx context.Context, client *kubeClient, wanted *claim, source volumeSource) error {
-	if wanted.Spec.VolumeName != "" {
+	// Kubernetes asks a provisioner only if no volume fits the claim, such as a reserved one.
+	if wanted.Spec.VolumeName != "" || wanted.Metadata.Annotations[askedProvisioner] == "" {
 		return nil
 	}
 	var class storageClass

@@ -219,6 +219,27 @@ describe("reattach", () => {
     await operator.expectEmptyPreview(SITE);
   });
 
+  test("the next claim gets no new volume while Kubernetes is slow to bind it", async () => {
+    const [claim, later] = [inShop("slow"), inShop("later")];
+    const volume = await released(claim);
+    await reattach(volume);
+    const newVolumeOf = async (name: PvcName) => {
+      const uid = (await getPvc(storage.objects, name))?.metadata.uid;
+      return getPersistentVolume(storage.objects, `pvc-${uid}`);
+    };
+    await storage.withoutControllers(async () => {
+      await storage.apply(claimOf(claim));
+      // The provisioner takes the claims in their order. This one shows that it has seen both.
+      const annotations = { "volume.kubernetes.io/storage-provisioner": "openebs.io/local" };
+      await storage.apply(helmMerge(claimOf(later), { metadata: { annotations } }));
+      await soon("the later claim has a volume", () => newVolumeOf(later));
+      expect(await newVolumeOf(claim)).toBeUndefined();
+    });
+    expect(await storage.read(claim)).toBe("old");
+    await storage.volumeOf(later);
+    await stack.up(SITE);
+  });
+
   test("replaces the new claim of a StatefulSet, after a question", async () => {
     const claim = inShop("data-queue-0");
     await storage.apply(statefulSetOf(inShop("queue"), 1));

@@ -132,6 +132,13 @@ export class Storage {
     this.children.push(spawn(program, args, { env: this.env, stdio: "ignore" }));
   }
 
+  /** Runs the work while the controller manager is frozen, as on a busy machine. */
+  async withoutControllers(work: () => Promise<unknown>): Promise<void> {
+    const [manager] = this.children;
+    manager?.kill("SIGSTOP");
+    await work().finally(() => manager?.kill("SIGCONT"));
+  }
+
   stop(): void {
     for (const child of this.children) child.kill("SIGKILL");
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
