@@ -8,6 +8,7 @@ import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
 import { sample } from "../../sample";
 import { soakDescribe, soakTest } from "../../selection";
 import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "../gitOpsSite";
+import { shortenSilence } from "../heartbeats";
 import { Gate, send, terminate } from "../kill";
 import { MAIN, awaitBuilt, failing, lab, ok, on, start } from "../lab";
 
@@ -56,14 +57,6 @@ function follow(message: string): Promise<string> {
 function expire(stack: string, holder: string): Promise<string> {
   const lease = JSON.stringify({ holder, expires: "2020-01-01T00:00:00Z" });
   return pulumi("stack", "tag", "set", "pulumi-microvm:lease", lease, "-s", stack);
-}
-
-/** Lets the markers of killed commands end after one second instead of two minutes. */
-async function shortenSilence(): Promise<void> {
-  const tag = ["pulumi-microvm:heartbeat", JSON.stringify({ count: 1, silenceSeconds: 1 })];
-  for (const marker of (await pulumi("stack", "ls", "--json")).match(/dev\.run\.[\w.]+/g) ?? []) {
-    await pulumi("stack", "tag", "set", ...tag, "-s", marker);
-  }
 }
 
 /** Runs shell code once, before the first `pulumi` whose arguments match the pattern. */
@@ -214,7 +207,7 @@ describe("a copy of one VM", () => {
       await gate.remove();
     }
     await expire("dev-1", ODD);
-    await shortenSilence();
+    await shortenSilence(pulumi);
     expect(await result("sweep")).toMatchObject({ removed: ["dev-1"], failed: [] });
     await expectLastingUnchanged();
   });
@@ -368,7 +361,7 @@ describe("the lease", () => {
   soakTest("that a killed command did not write leaves no stack after a sweep", async () => {
     onceBefore('"stack tag set"*=dev-1', "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
-    await shortenSilence();
+    await shortenSilence(pulumi);
     expect(await result("sweep")).toEqual({ removed: [], failed: [], skipped: [] });
     await expectNothingLeft();
   });
@@ -376,7 +369,7 @@ describe("the lease", () => {
   soakTest("of a killed command is not taken over during a plain pulumi up", async () => {
     onceBefore('"up "*', "kill -9 $PPID; exit");
     await failing(copy("up", "a"));
-    await shortenSilence();
+    await shortenSilence(pulumi);
     project.write("index.js", 'console.log("it runs"); setTimeout(() => {}, 600_000);');
     const up = project.pulumi("up", ...YES, "-s", "dev-1", "--config-file=Pulumi.dev.yaml");
     const running = start(["exec", ...up]);
@@ -404,7 +397,7 @@ describe("the lease", () => {
     async (_, pattern) => {
       onceBefore(pattern, "kill -9 $PPID; exit");
       await failing(copy("up", "a"));
-      await shortenSilence();
+      await shortenSilence(pulumi);
       await ok(copy("down", "a"));
       await expectNothingLeft();
     },

@@ -8,6 +8,7 @@ import { urnPrefixForStack } from "../../../base/urn";
 import { labKey } from "../../../lab/machines/keys";
 import { soakDescribe } from "../../selection";
 import { caFingerprint, clusterSite, each, expectMembers, kubectl, useCluster } from "../cluster";
+import { shortenSilence } from "../heartbeats";
 import { gone, processesBelow, send } from "../kill";
 import {
   STACK,
@@ -24,6 +25,9 @@ import {
 } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts, reviveHost } from "../losses";
 import { SiteCopy } from "../site";
+
+// One test runs five recoveries.
+jest.setTimeout(2_400_000);
 
 soakDescribe("recover", () => {
   const site = new SiteCopy();
@@ -49,6 +53,8 @@ soakDescribe("recover", () => {
     const all = processesBelow(running.pid, "");
     for (const pid of all) send(pid, "SIGKILL");
     await gone(all);
+    // cli/workflows waits the whole two minutes for the lock of a killed command.
+    await shortenSilence((...words) => execute("pulumi", ...words));
   }
 
   test("a cluster has a backup, with the key where the manual puts it", async () => {
