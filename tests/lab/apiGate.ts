@@ -6,6 +6,8 @@ const ADDRESS: Readonly<Record<string, string>> = { hv1: "198.18.0.11", hv2: "19
 const PORT = 8443;
 const DIRECTORY = "/run/api-gate";
 const WEBHOOK = "validatingwebhookconfiguration/gate";
+/** A dry run is no step, because it changes nothing. That of this object tests the gate. */
+const PROBE = "probe";
 
 /** An admission webhook that allows every request, by the files of `Gate`. */
 const SERVER = `
@@ -30,7 +32,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_POST(self):
         request = json.loads(self.rfile.read(int(self.headers['Content-Length'])))['request']
         kind = request['resource']['resource'] + ('/' + request.get('subResource', '')).rstrip('/')
-        stop('%s %s %s' % (request['operation'], kind, request.get('name', '')))
+        name = request.get('name', '')
+        if not request.get('dryRun') or name == '${PROBE}':
+            stop('%s %s %s' % (request['operation'], kind, name))
         answer = json.dumps({'apiVersion': 'admission.k8s.io/v1', 'kind': 'AdmissionReview',
             'response': {'uid': request['uid'], 'allowed': True}}).encode()
         self.send_response(200)
@@ -82,7 +86,7 @@ export class ApiGate extends Gate {
   private async awaitCalls(): Promise<void> {
     await this.stopAt(NEVER);
     const probe =
-      "k0s kubectl create configmap probe --dry-run=server --as=pulumi-microvm " +
+      `k0s kubectl create configmap ${PROBE} --dry-run=server --as=pulumi-microvm ` +
       "--as-group=system:masters";
     await until("the gate's webhook is called", 60, async () => {
       await on(this.controller, probe);
