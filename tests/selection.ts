@@ -4,7 +4,7 @@
  */
 import { stepsUpTo } from "./sample";
 
-/** Whether every row and the long models run. */
+/** Whether the long models run, and all rows. Of the dearest tables, sample.ts draws a few. */
 export const SOAK = process.env["TEST_SOAK"] === "1";
 
 /** For the title of a row. A soak run records such a test by itself: tests/soak/record.mjs. */

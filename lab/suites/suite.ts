@@ -118,9 +118,9 @@ async function runByTitle(tests: Tests, env: Choice["env"] = {}): Promise<Result
 }
 
 /**
- * `npm run test:soak`: every row of every table, and longer runs of the models. An interrupted run
- * continues, unless MODEL_SEED is set. `words`: `--shard=2/6` for a part of the files, and paths
- * for only the files whose path contains one of them.
+ * `npm run test:soak`: all scenarios, more rows of the tables, and longer runs of the models. An
+ * interrupted run continues, unless MODEL_SEED or TEST_SEED asks for other rows. `words`:
+ * `--shard=2/6` for a part of the files, and paths for only the files whose path contains one.
  */
 export async function testSoak(words: readonly string[]): Promise<number> {
   const shard = words.filter((word) => /^--shard=\d+\/\d+$/.test(word));
@@ -133,7 +133,7 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   await ensureSystemPackages();
   await ensureTools();
   const record = await soakRecord();
-  if (process.env["MODEL_SEED"] !== undefined) rmSync(record, { force: true });
+  if ("MODEL_SEED" in process.env || "TEST_SEED" in process.env) rmSync(record, { force: true });
   const passed = passedIn(record);
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
   const seed = process.env["MODEL_SEED"] ?? randomSeed();

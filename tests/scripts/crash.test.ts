@@ -1,6 +1,6 @@
 /**
- * Each script is killed before a command that may change something, and then run again. A soak run
- * does this before every such command, other runs before a sample.
+ * Each script is killed before a command that may change something, and then run again. distinctKills.ts
+ * chooses these commands.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
