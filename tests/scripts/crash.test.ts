@@ -1,6 +1,6 @@
 /**
- * Each script is killed before a command that may change something, and then run again. distinctKills.ts
- * chooses these commands.
+ * Each script is killed before a command that may change something, and then run again.
+ * distinctKills.ts chooses these commands.
  */
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
