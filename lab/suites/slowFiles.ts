@@ -1,10 +1,11 @@
 /**
  * The test files that `npm test` leaves to `npm run test:lab`. They start many processes, or run a
- * whole site in memory. Each takes more than 1 % of the processor time that `npm test` would have.
+ * whole site in memory. Each would add about 1 % or more to the processor time of `npm test`.
  */
 export const SLOW_FILES = [
   "scripts/abandon",
   "scripts/backup",
+  "scripts/backupVerdicts",
   "scripts/claims",
   "scripts/content",
   "scripts/crash",
@@ -33,6 +34,7 @@ export const SLOW_FILES = [
   "unit/components/gitops/gitOps",
   "unit/gitops/forecast/losses",
   "unit/gitops/pushed",
+  "unit/gitops/services",
   "unit/operations/recover/model",
   "unit/operations/setup/backups/addClaimBackups",
   "unit/operations/setup/backups/newApps",
@@ -47,10 +49,15 @@ export const SLOW_FILES = [
   "unit/provider/resources/gitSeed/secrets",
   "unit/remedies/cluster",
   "unit/remedies/cutOffClaims",
+  "unit/remedies/endingPods",
   "unit/remedies/members",
   "unit/remedies/nameservers",
+  "unit/remedies/outages",
+  "unit/remedies/restart",
+  "unit/remedies/restore",
   "unit/remedies/stop",
   "unit/site/module/load",
+  "unit/site/module/types",
   "unit/sweep/backup",
   "unit/sweep/ending",
   "unit/sweep/guards",
