@@ -182,7 +182,7 @@ func provisionClaims(ctx context.Context, client *kubeClient, source volumeSourc
 }
 
 func provision(ctx context.Context, client *kubeClient, wanted *claim, source volumeSource) error {
-	// Kubernetes asks a provisioner only if no volume fits the claim, such as a reserved one.
+	// Kubernetes asks for a new volume only if no reserved or free volume fits the claim.
 	if wanted.Spec.VolumeName != "" || wanted.Metadata.Annotations[askedProvisioner] == "" {
 		return nil
 	}

@@ -82,7 +82,7 @@ export async function renewHost(host: LabHost): Promise<void> {
   await run(["rm", "-rf", "--one-file-system", directoryOf(host)]);
   await ensureRoot(host, debian);
   ensureGuestPrograms(host, "required");
-  // Its bridge gets another MAC. The operator would use the old one for up to 45 seconds.
+  // The new bridge can have another MAC, which the operator must learn.
   await run(inOperator(["ip", "neighbour", "flush", "to", host.address]));
   await step(`booting ${host.name}`, () => boot(host, debian));
 }

@@ -6,7 +6,7 @@ const ADDRESS: Readonly<Record<string, string>> = { hv1: "198.18.0.11", hv2: "19
 const PORT = 8443;
 const DIRECTORY = "/run/api-gate";
 const WEBHOOK = "validatingwebhookconfiguration/gate";
-/** A dry run is no step, because it changes nothing. That of this object tests the gate. */
+/** The gate ignores dry runs, except for this ConfigMap, with which `awaitCalls` tests it. */
 const PROBE = "probe";
 
 /** An admission webhook that allows every request, by the files of `Gate`. */
