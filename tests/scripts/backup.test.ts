@@ -90,7 +90,9 @@ describe("in a guest", () => {
     });
     const fire = (): string => {
       const timer = box.moved(assembleScript("k0s-backup-timer"));
-      box.write("timer", timer.replaceAll("/proc/sys/kernel/hostname", box.path("hostname")));
+      const moved = timer.replaceAll("/proc/sys/kernel/hostname", box.path("hostname"));
+      // systemd starts a unit with SIGPIPE ignored.
+      box.write("timer", `trap '' PIPE\n${moved}`);
       box.write("hostname", `${node}\n`);
       box.write("keys", "age1a\n");
       box.write("now", String(now));
@@ -116,6 +118,13 @@ describe("in a guest", () => {
       expect(fire()).toContain("a backup is in");
       expect(namesIn(...SHARE)).toHaveLength(1);
       expect(filesWith("PLAINTEXT")).toEqual([]);
+    });
+
+    test("the journal has no error if the turn is found before the list has ended", () => {
+      members(...Array.from({ length: 3000 }, (_, index) => `later-${index}`));
+      const journal = fire();
+      expect(journal).toContain("a backup is in");
+      expect(journal).not.toContain("error");
     });
 
     test.each([

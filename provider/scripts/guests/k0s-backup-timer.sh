@@ -46,7 +46,13 @@ node=$(tr '[:upper:]' '[:lower:]' </proc/sys/kernel/hostname)
 run_k0s 60 kubectl annotate etcdmember "$node" "$SCHEDULED=scheduled" --overwrite >/dev/null || true
 line='{.metadata.name}{"\t"}{.status.peerAddress}{"\t"}{.metadata.annotations.'$SCHEDULED'}{"\n"}'
 members=$(run_k0s 60 kubectl get etcdmembers --output="jsonpath={range .items[*]}$line{end}")
-turn=$(printf '%s\n' "$members" | in_turn | first_that_answers)
+order=$(printf '%s\n' "$members" | in_turn)
+# Not a pipe: a unit ignores SIGPIPE, so the writer would log an error when the reader ends early.
+turn=$(
+  first_that_answers <<END
+$order
+END
+)
 if [ "$turn" != "$node" ]; then
   echo "$turn makes the backup"
   exit 0
