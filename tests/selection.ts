@@ -8,7 +8,7 @@ import { stepsUpTo } from "./sample";
 export const SOAK = process.env["TEST_SOAK"] === "1";
 
 /** For the title of a row. A soak run records such a test by itself: tests/soak/record.mjs. */
-export const SELECTION = SOAK ? "every row" : "some rows";
+export const SELECTION = SOAK ? "soak rows" : "some rows";
 
 /** For the title of a script test. `npm run test:lab` runs it again, with every row and step. */
 export const GUARD = "(guards data)";

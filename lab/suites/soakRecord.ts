@@ -3,7 +3,8 @@
  * the same commit leaves them out. So does the second run of a failed file. tests/soak writes and
  * reads the record.
  */
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { randomInt } from "node:crypto";
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { attempt } from "../../support/command";
 import { cacheDirectory, checkout } from "../paths";
@@ -24,6 +25,16 @@ export async function soakRecord(): Promise<string> {
   if (!isCommitted || !existsSync(path)) rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   return path;
+}
+
+/** A run that continues keeps its seed. A seed in `env` asks for other rows, and ends the record. */
+export function chooseSeed(record: string, env: NodeJS.ProcessEnv): string {
+  if ("MODEL_SEED" in env || "TEST_SEED" in env) rmSync(record, { force: true });
+  const file = `${record}.seed`;
+  if (!existsSync(record) || !existsSync(file)) {
+    writeFileSync(file, env["MODEL_SEED"] ?? String(randomInt(1_000_000)));
+  }
+  return readFileSync(file, "utf8");
 }
 
 /** How many tests have passed. Each line of the record begins with a count. */

@@ -19,7 +19,7 @@ import { ensurePodPrograms } from "../pods/programs";
 import { say } from "../../support/progress";
 import { SCENARIOS_IN_CI } from "./scenarios";
 import { SLOW_FILES } from "./slowFiles";
-import { passedIn, soakRecord } from "./soakRecord";
+import { chooseSeed, passedIn, soakRecord } from "./soakRecord";
 import { labCommand, startLabs } from "./testLabs";
 import type { Lab } from "./testLabs";
 import { ensureTools } from "../../support/systemTools";
@@ -133,10 +133,9 @@ export async function testSoak(words: readonly string[]): Promise<number> {
   await ensureSystemPackages();
   await ensureTools();
   const record = await soakRecord();
-  if ("MODEL_SEED" in process.env || "TEST_SEED" in process.env) rmSync(record, { force: true });
+  const seed = chooseSeed(record, process.env);
   const passed = passedIn(record);
   if (passed > 0) say(`tests: ${passed} have passed in an earlier run of this commit`);
-  const seed = process.env["MODEL_SEED"] ?? randomSeed();
   say(`tests: to repeat the samples and the sequences of the models, set MODEL_SEED=${seed}`);
   const chosen = paths.length === 0 ? SELECTED : ["--testPathPatterns", ...paths];
   const choice = {
@@ -184,8 +183,6 @@ const after = (checks: Promise<Result>): Promise<Result> =>
   checks.then(({ code }) =>
     total(CANCELLED.includes(code) ? [{ passed: 0, failed: 1, code }] : []),
   );
-
-const randomSeed = (): string => String(Math.floor(Math.random() * 1_000_000));
 
 type Suite = "k0s" | "kubernetes" | "gitea" | "nixos";
 

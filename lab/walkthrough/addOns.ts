@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { EXAMPLE_AGE_KEY } from "../../components/gitops/exampleKey";
+import { GIT_IDENTITY } from "./repository";
 import { WAIT, kubectl, up } from "./stage";
 import type { Stage } from "./stage";
 
@@ -119,8 +120,9 @@ export function setApps({ repository }: Stage, manifests: string): void {
 
 /** Commits all files and runs `up`. Flux must fetch that commit from Gitea, and apply it. */
 export async function deploy(stage: Stage, message: string): Promise<void> {
-  const author = ["-c", "user.name=walkthrough", "-c", "user.email=walkthrough@example.org"];
-  const git = (...words: string[]): Promise<string> => stage.run(["git", ...author, ...words]);
+  const author = Object.entries(GIT_IDENTITY).map((variable) => variable.join("="));
+  const git = (...words: string[]): Promise<string> =>
+    stage.run(["env", ...author, "git", ...words]);
   await git("add", "--all");
   await git("commit", "--quiet", "--allow-empty", "--no-gpg-sign", "--message", message);
   const revision = `main@sha1:${(await git("rev-parse", "HEAD")).trim()}`;

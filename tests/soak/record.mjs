@@ -6,7 +6,7 @@ import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { relative } from "node:path";
 
 /** Rows do not depend on other tests. `SELECTION` in tests/selection.ts marks their titles. */
-export const isRow = (title) => title.includes("(every row)");
+export const isRow = (title) => title.includes("(soak rows)");
 
 /** The name of a test file, or of one of its rows, in the record. */
 export function entryOf(path, title) {

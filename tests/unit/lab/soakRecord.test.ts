@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { checkout } from "../../../lab/paths";
-import { passedIn } from "../../../lab/suites/soakRecord";
+import { chooseSeed, passedIn } from "../../../lab/suites/soakRecord";
 
 /** Each test notes that it ran. The one that FAILING names fails. */
 const TABLE = `
@@ -13,7 +13,7 @@ const run = (name) => {
   expect(name).not.toBe(process.env.FAILING);
 };
 test("check", () => run("check"));
-describe("table (every row)", () => test.each(["a", "b"])("%s", (name) => run(name)));
+describe("table (soak rows)", () => test.each(["a", "b"])("%s", (name) => run(name)));
 `;
 
 const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-test-"));
@@ -44,4 +44,22 @@ test("a repeated run skips the rows that have passed, and then the whole file", 
   expect(soak("")).toBe("check b");
   expect(passedIn(record)).toBe(3);
   expect(soak("")).toBe("");
+});
+
+describe("the seed of a run that was interrupted", () => {
+  const interrupted = join(root, "interrupted");
+  beforeEach(() => {
+    chooseSeed(interrupted, { MODEL_SEED: "first" });
+    writeFileSync(interrupted, "1 table.test.js\n");
+  });
+
+  test("stays, so that an unfinished file has the same rows", () => {
+    expect(chooseSeed(interrupted, {})).toBe("first");
+    expect(passedIn(interrupted)).toBe(1);
+  });
+
+  test.each(["MODEL_SEED", "TEST_SEED"])("ends with its record if %s is set", (name) => {
+    expect(chooseSeed(interrupted, { [name]: "7" })).toMatch(/^\d+$/);
+    expect(passedIn(interrupted)).toBe(0);
+  });
 });
