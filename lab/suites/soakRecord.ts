@@ -27,7 +27,7 @@ export async function soakRecord(): Promise<string> {
   return path;
 }
 
-/** A run that continues keeps its seed. A seed in `env` asks for other rows, and ends the record. */
+/** A run that continues keeps its seed. A seed in `env` asks for other rows: the record ends. */
 export function chooseSeed(record: string, env: NodeJS.ProcessEnv): string {
   if ("MODEL_SEED" in env || "TEST_SEED" in env) rmSync(record, { force: true });
   const file = `${record}.seed`;
