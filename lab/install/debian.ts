@@ -28,6 +28,8 @@ export const GUEST_PACKAGES: readonly string[] = [
   "busybox-static",
   // As every NixOS has it. The probe of a controller asks etcd with it.
   "curl",
+  // For NixOS's default locale: nixos-shape.sh.
+  "locales",
 ];
 const PACKAGES = [
   ...GUEST_PACKAGES,
@@ -56,7 +58,7 @@ const PACKAGES = [
 /** Makes the kernel and the initramfs of QEMU guests from the root. */
 const GUEST = join(labSource, "guest");
 
-/** Gives the root the shell and the unit PATH of NixOS. */
+/** Gives the root the shell, the locale and the unit PATH of NixOS. */
 const SHAPE = join(labSource, "install", "nixos-shape.sh");
 
 /** Each copy has its own identity. */

@@ -1,6 +1,6 @@
 #!/bin/sh
-# A hook of mmdebstrap. It gives a Debian root what scripts meet on NixOS: bash as /bin/sh, and the
-# narrow PATH of units.
+# A hook of mmdebstrap. It gives a Debian root what scripts meet on NixOS: bash as /bin/sh, an
+# English locale, and the narrow PATH of units.
 # nixos-shape.sh ROOT
 set -eu
 root=$1
@@ -16,6 +16,10 @@ link_programs() {
 }
 
 ln -sfn bash "$root/usr/bin/sh"
+
+# Units and logins get this locale, in which `sort` and `[a-z]` do not follow the order of bytes.
+chroot "$root" localedef --inputfile=en_US --charmap=UTF-8 en_US.UTF-8
+echo LANG=en_US.UTF-8 >"$root/etc/locale.conf"
 
 # The PATH of a unit that sets none, such as a transient unit, in NixOS 25.11 and older.
 link_programs systemd systemd

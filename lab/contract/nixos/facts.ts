@@ -17,6 +17,8 @@ export interface System {
   programsIn: (directory: string) => readonly string[];
   sshd: Record<string, string>;
   nixFeatures: string[];
+  /** LANG of units and logins. */
+  locale: string;
   /** Results of NixOS's module system. The lab has none. */
   modules?: { loweredSysctls: string[]; unfaithfulOptions: string[]; activation: string };
 }

@@ -74,5 +74,6 @@ function systemOf(name: string, debian: string, layers: readonly string[]): Syst
     programsIn,
     sshd: Object.fromEntries(sshd.reverse()),
     nixFeatures: /^experimental-features = (.*)$/m.exec(nix)?.[1]?.split(" ") ?? [],
+    locale: /^LANG=(.*)$/m.exec(read(join(debian, "etc", "locale.conf")))?.[1] ?? "C",
   };
 }

@@ -111,6 +111,7 @@ let
         ) config.services.openssh.settings
       );
       nixFeatures = config.nix.settings.experimental-features or [ ];
+      locale = config.i18n.defaultLocale;
       modules = {
         loweredSysctls = loweredOf system;
         unfaithfulOptions = unfaithfulOf system;

@@ -23,6 +23,7 @@ const system = z.object({
   packages: strings,
   sshd: z.record(z.string(), z.string()),
   nixFeatures: strings,
+  locale: z.string(),
   modules: z.object({
     loweredSysctls: strings,
     unfaithfulOptions: strings,
@@ -73,9 +74,9 @@ export async function evaluate(nixFile: string, paths: Record<string, string>): 
 }
 
 function toSystem(name: string, found: z.infer<typeof system>): System {
-  const { units, sshd, nixFeatures, modules, packages } = found;
+  const { units, sshd, nixFeatures, locale, modules, packages } = found;
   return {
-    ...{ name, units, sshd, nixFeatures, modules },
+    ...{ name, units, sshd, nixFeatures, locale, modules },
     programs: new Set(packages.flatMap(programsOfPackage)),
     programsIn: (directory) =>
       programsOfPackage(/^\/nix\/store\/\w+-([^/]+)\/bin$/.exec(directory)?.[1] ?? ""),

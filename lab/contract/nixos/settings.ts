@@ -21,6 +21,7 @@ export async function checkHypervisor(report: Report, title: string, host: Syste
     same([...host.nixFeatures].sort(), ["flakes", "nix-command"], "experimental-features");
     same(host.sshd["AllowTcpForwarding"] ?? "yes", "yes", "AllowTcpForwarding");
   });
+  await checkLocale(report, title, host);
   await checkModules(report, title, host);
 }
 
@@ -30,6 +31,7 @@ export async function checkGuest(report: Report, title: string, guest: Guest): P
     same(Object.fromEntries(found), GUEST_SSHD, "sshd");
   });
   await checkK0s(report, title, guest);
+  await checkLocale(report, title, guest);
   await checkModules(report, title, guest);
   const activation = guest.modules?.activation;
   if (activation === undefined) return;
@@ -44,6 +46,12 @@ export async function checkGuest(report: Report, title: string, guest: Guest): P
     }
   });
 }
+
+/** A script that depends on the order of bytes must set its own locale. */
+const checkLocale = (report: Report, title: string, { locale }: System): Promise<unknown> =>
+  report.check(`${title}: scripts start in an English locale`, () =>
+    same(locale, "en_US.UTF-8", "LANG"),
+  );
 
 /** The lab has no module system, so these checks run only with the real inputs. */
 async function checkModules(report: Report, title: string, { modules }: System): Promise<void> {
