@@ -5,6 +5,7 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { vmEffect, changeKind } from "../../../contract/changes/kinds";
 import type { VmEffect, VmState } from "../../../contract/changes/effects";
 import { CHANGE_KIND_BY_SITE_KEY } from "../../../contract/changes/siteKeys";
@@ -182,7 +183,8 @@ let converged: Changes | undefined;
 /** `up`, unless nothing was done since the last one. */
 async function converge(to: Changes): Promise<void> {
   await site.set(to);
-  if (converged === undefined || JSON.stringify(converged) !== JSON.stringify(to)) await up();
+  // A change can be a key with the value undefined, which JSON would drop.
+  if (!isDeepStrictEqual(converged, to)) await up();
   converged = to;
 }
 
