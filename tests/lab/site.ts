@@ -68,16 +68,16 @@ export class FlakeCopy {
 }
 
 /**
- * The lab's site, with a volume for data, not for all of /var. Without `withCluster` its VMs are
- * not members of a cluster: founding one takes its time, and the restarts of a member have rules of
- * their own.
+ * The lab's site. Without `withCluster` its VMs are not members of a cluster: founding one takes
+ * its time, and the restarts of a member have rules of their own. Such VMs have a volume for data.
+ * Members keep one for all of /var, because our NixOS module refuses a member without.
  */
 export function labSite(withCluster = false): Document {
   const document = plainLabSite();
+  if (withCluster) return document;
   for (const name of keysIn(document, "profiles")) {
     document.setIn(["profiles", name, "volumes", "var", "mountPoint"], "/var/lib/data");
   }
-  if (withCluster) return document;
   document.delete("cluster");
   document.delete("gitops");
   for (const name of keysIn(document, "vms")) document.deleteIn(["vms", name, "role"]);

@@ -4,7 +4,7 @@
  * is empty, and the change back has the effect that the table says.
  */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { vmEffect, changeKind } from "../../../contract/changes/kinds";
 import type { VmEffect, VmState } from "../../../contract/changes/effects";
@@ -108,7 +108,7 @@ async function begin(): Promise<void> {
   await site.converge();
   converged = {};
   await on(HOST, `mkdir -p /srv/shared/b; ${NO_SECOND_BRIDGE}; ${SECOND_BRIDGE}`);
-  await on("kw1", `echo precious > ${WRITTEN}; sync`);
+  await on("kw1", `mkdir -p ${dirname(WRITTEN)}; echo precious > ${WRITTEN}; sync`);
 }
 
 async function end(): Promise<void> {
