@@ -115,7 +115,7 @@ export function explainCheckFault(fault: BackupCheckFault): StackFinding {
         `backups of ${claim}`,
         `Nothing backs up ${claim}: ${cause}`,
         `To change that: ${ownCommand(`backup setup -n ${namespace}`)}`,
-        'If it needs no backup, give it the annotation k8up.io/backup: "false".',
+        'If it needs no backup, add the annotation k8up.io/backup: "false" to its manifest.',
       );
     case "member":
       return asFault(

@@ -31,7 +31,7 @@ export function findUnscheduledClaims(stack: ObservedStack, now: number): StackF
       `Nothing backs up ${names}.`,
       "To change that:",
       ownCommand(["backup setup", ...flags].join(" ")),
-      'If a PVC needs no backup, give it the annotation k8up.io/backup: "false".',
+      'If a PVC needs no backup, add the annotation k8up.io/backup: "false" to its manifest.',
     ),
   ];
 }
