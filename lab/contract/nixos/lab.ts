@@ -5,7 +5,6 @@ import { outputDerivations } from "../../../evaluation/output";
 import { run } from "../../../support/command";
 import { debianRoot } from "../../install/debian";
 import { labSource } from "../../paths";
-import { ensureSystemPackages } from "../../install/prerequisites";
 import { entry, outputOf, type Source, type System, type Unit } from "./facts";
 import { writeSite } from "./sites";
 
@@ -15,7 +14,6 @@ const HOST_FILES = join(labSource, "host", "files");
 const SYSTEM_PATH = ["usr/local/sbin", "usr/local/bin", "usr/sbin", "usr/bin", "sw/bin"];
 
 export async function fromTheLab(): Promise<Source> {
-  await ensureSystemPackages();
   const debian = await debianRoot();
   const env = { ...process.env, NIX_CONF_DIR: NIX_SETTINGS };
   return async (site, scratch) => {

@@ -13,6 +13,7 @@
  */
 import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
+import { ensureSystemPackages } from "../../install/prerequisites";
 import type { RunRecord } from "../record";
 import type { Report } from "../report";
 import type { Facts } from "./facts";
@@ -39,6 +40,7 @@ export async function nixosSuite(
   record: RunRecord,
   { inputs }: NixosOptions,
 ): Promise<void> {
+  await ensureSystemPackages();
   const source = inputs === undefined ? await fromTheLab() : fromRealInputs(inputs);
   /** Undefined if the evaluation has failed. The other sites are still checked. */
   const factsOf = async (site: Site): Promise<Facts | undefined> => {
