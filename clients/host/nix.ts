@@ -119,7 +119,6 @@ async function run(
   const { code, stderr } = await runProgram(program, args, {
     ...options,
     output: "discard",
-    errorLength: MAX_STDERR,
     signal: wait.signal,
   }).catch((error: unknown) => {
     if (isAbortError(error)) throw wait.over();
@@ -134,7 +133,6 @@ async function run(
   return `${ending}:\n${lastLines(stderr)}`;
 }
 
-const MAX_STDERR = 16_000;
 const LAST_LINES = 60;
 
 /** Lines that would bury the cause of a failure. A system has hundreds of derivations. */
@@ -142,13 +140,15 @@ const NOISE = [
   /^(these \d+|this) (derivation|path)s? will be (built|fetched)/,
   /^ {2}\/nix\/store\/\S+$/,
   /^(building|copying path) '.*\.\.\.$/,
-  /^error: \d+ dependencies of derivation .* failed to build$/,
 ];
 
-/** The last whole lines, without Nix's plan and progress. They are safe for a terminal. */
+/** An error that only follows from another, with its indented lines. Nix has two forms of it. */
+const CONSEQUENCE =
+  /^error: (\d+ dependencies of derivation |.*\n +Reason: \d+ dependenc\w+ failed).*\n( +.*\n)*/gm;
+
+/** The last lines, without Nix's plan and progress. They are safe for a terminal. */
 function lastLines(text: string): string {
-  const lines = text.trimEnd().split("\n");
-  if (text.length === MAX_STDERR) lines.shift();
+  const lines = text.replace(CONSEQUENCE, "").trimEnd().split("\n");
   const telling = lines.filter((line) => !NOISE.some((noise) => noise.test(line)));
   return telling.slice(-LAST_LINES).map(printable).join("\n");
 }

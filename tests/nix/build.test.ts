@@ -1,8 +1,8 @@
 /** The errors of a failed build, with the real Nix. */
 import { spawnSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { checkout } from "../../lab/paths";
 import { buildDerivations } from "../../clients/host/nix";
 
@@ -70,10 +70,25 @@ test("names the VM and the derivation, and ends with the log of the builder", as
 });
 
 test("the list of derivations does not bury the cause", async () => {
-  const lines = (await failure(instantiated("echo no such thing >&2; exit 3", 30))).split("\n");
+  const lines = (await failure(instantiated("echo no such thing >&2; exit 3", 200))).split("\n");
   expect(lines[1]).toBe("no such thing");
   expect(lines[2]).toMatch(/^error: .*-runner-kw1\.drv/);
-  expect(lines.join("\n")).not.toMatch(/^ +\/nix\/store\/\S+$|dependencies of derivation/m);
+  expect(lines.join("\n")).not.toMatch(/^ +\/nix\/store\/\S+\.drv$|dependent/m);
+});
+
+test("nor does it in the form of Nix 2.34", async () => {
+  const error = (name: string, reason: string): string =>
+    `error: Cannot build '/nix/store/${name}.drv'.\n       Reason: ${reason}.\n` +
+    `       Output paths:\n         /nix/store/${name}\n`;
+  const cause = `no such thing\n${error("runner-kw1", "builder failed with exit code 3")}`;
+  const others = error("etc", "1 dependency failed") + error("system", "2 dependencies failed");
+  writeFileSync(join(directory, "printed"), cause + others.repeat(100));
+  const program = `#!/bin/sh\ncat ${directory}/printed >&2\nexit 100\n`;
+  writeFileSync(join(directory, "nix-store"), program, { mode: 0o755 });
+  process.env["PATH"] = [directory, before["PATH"]].join(delimiter);
+  expect(await failure("/nix/store/system.drv")).toBe(
+    `kw1: building on this machine: nix-store ended with code 100:\n${cause.trimEnd()}`,
+  );
 });
 
 test("a configured remote builder is used; Nix's message about a dead one is shown", async () => {
