@@ -22,7 +22,7 @@ export async function freePorts(count: number): Promise<number[]> {
   return ports;
 }
 
-async function isFree(port: number): Promise<boolean> {
+export async function isFree(port: number): Promise<boolean> {
   const server = await listening({ port, host: "127.0.0.1" });
   if (server === undefined) return false;
   await new Promise((closed) => server.close(closed));

@@ -9,6 +9,7 @@ import { join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { shellWord } from "../../base/shell";
 import { waitFor } from "../../support/progress";
+import { isFree } from "../machines/freePorts";
 import { objectStoreCommand } from "../standIns/objectStore";
 import { GATEWAY } from "./qemu";
 
@@ -45,6 +46,10 @@ export class Bucket {
   }
 
   private async startServer(): Promise<void> {
+    // Otherwise the backups and their keys would go to the program that has the port.
+    if (!(await isFree(PORT))) {
+      throw new Error(`the bucket needs ${LISTENS}: stop the program that listens there`);
+    }
     const { command, env } = await objectStoreCommand(this.directory, LISTENS, NAME);
     const [program = "", ...words] = command;
     const server = spawn(program, words, { env, stdio: ["ignore", "ignore", "inherit"] });
