@@ -20,6 +20,7 @@ import {
   expectNoChanges,
   failingUp,
   on,
+  prepareStack,
   pulumi,
   state,
   until,
@@ -273,6 +274,7 @@ describe("a site without a cluster", () => {
 soakDescribe("a site with a cluster", () => {
   awaitBuilt("k0s");
   beforeAll(async () => {
+    await prepareStack();
     await destroy();
     site = new SiteCopy(true);
     await begin();
