@@ -2,22 +2,11 @@
 import { mkdirSync, readdirSync, readlinkSync, rmSync, symlinkSync } from "node:fs";
 import { system } from "./operations";
 import { Sandbox } from "./sandbox";
-
-/** Like Nix, it uses the newest generation again if that has the same system. */
-const NIX_ENV = `PATH=$REAL_PATH profile=$2
-if [ "$3" = --delete-generations ]; then
-  shift 3
-  for number do rm "$profile-$number-link"; done
-  exit
-fi
-last=$(ls "$BOX/profiles" | sed -n 's/^system-\\(.*\\)-link$/\\1/p' | sort -n | tail -n 1)
-[ "$(readlink "$profile-$last-link")" = "$4" ] || ln -s "$4" "$profile-$((last + 1))-link"
-ln -sfn "$4" "$profile"`;
+import { STUBS } from "./stubs";
 
 let box: Sandbox;
 beforeEach(() => {
   box = new Sandbox();
-  box.stub("nix-env", NIX_ENV);
   system(box);
   link("profiles/system-1-link", "a");
 });
@@ -51,6 +40,16 @@ test("the newest five of ours stay, the booted one, and all of the owner", () =>
   link("profiles/system-5-link", "own");
   deploy(6, 7, 8, 9, 10, 11);
   expect(generations()).toEqual([1, 2, 3, 5, 7, 8, 9, 10, 11]);
+});
+
+test("a generation is ours also if the run that has added it was killed", () => {
+  link("systems/current-system", "s2");
+  box.stub("nix-env", `${STUBS["nix-env"]}\nkill -KILL $PPID`);
+  box.run("system-default", system(box, { toplevel: box.path("store", "s2") }));
+  expect(generations()).toEqual([1, 2]);
+  box.stub("nix-env", STUBS["nix-env"]);
+  deploy(2, 3, 4, 5, 6, 7);
+  expect(generations()).toEqual([1, 3, 4, 5, 6, 7]);
 });
 
 test("none is deleted while the boot loader cannot be written", () => {

@@ -70,8 +70,16 @@ case $1 in
   -y) echo "ssh-ed25519 AAAA" ;;
   *) while [ "$1" != -f ]; do shift; done; echo private >"$2"; echo public >"$2.pub" ;;
 esac`,
-  "nix-env": `# nix-env --profile P --set X: keeps only one generation.
-ln -sfn "$4" "$2-2-link"; ln -sfn "$4" "$2"`,
+  "nix-env": `# Like Nix, --set uses the newest generation again if that has the same system.
+PATH=$REAL_PATH profile=$2
+if [ "$3" = --delete-generations ]; then
+  shift 3
+  for number do rm "$profile-$number-link"; done
+  exit
+fi
+last=$(ls "$BOX/profiles" | sed -n 's/^system-\\(.*\\)-link$/\\1/p' | sort -n | tail -n 1)
+[ "$(readlink "$profile-$last-link")" = "$4" ] || ln -s "$4" "$profile-$((last + 1))-link"
+ln -sfn "$4" "$profile"`,
   journalctl: "# The journal is empty.",
   losetup: "# No loop devices.",
   bootctl: `# The one-shot entry is a file.

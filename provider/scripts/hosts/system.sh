@@ -114,15 +114,20 @@ no_way_back() {
 set_profile() {
   [ "$(readlink -f "$PROFILES/system" || true)" = "$1" ] && return 0
   journal "setting the system profile to $1"
-  find_generation "$1"
-  existing=$generation
+  record_next_generation "$1"
   nix-env --profile "$PROFILES/system" --set "$1" ||
     fail operation "nix-env could not set the system profile to $1"
-  find_generation "$1"
+}
+
+# record_next_generation SYSTEM: records the generation that Nix will make as ours. The line comes
+# first, because a run that is repeated after a crash cannot tell who has made a generation.
+record_next_generation() {
+  find_generation
   # Nix uses the newest generation again if it has this system. That one may be the owner's.
-  [ "$generation" != "$existing" ] || return 0
+  [ "$(readlink "$PROFILES/system-$generation-link" || true)" != "$1" ] || return 0
+  next=$((${generation:-0} + 1))
   # Without its line, as on a full disk, the generation counts as the owner's and stays.
-  write_file "$own_generations" 0644 "$(list_own_generations && echo "$generation $1")" || true
+  write_file "$own_generations" 0644 "$(list_own_generations && echo "$next $1")" || true
 }
 
 # Prints the lines of $own_generations that are still true. Nix can give a number out again.
@@ -134,11 +139,13 @@ list_own_generations() {
   done <"$own_generations"
 }
 
-# find_generation SYSTEM: sets `generation` to the number of its newest generation, or to empty.
+# find_generation [SYSTEM]: sets `generation` to the number of the newest generation, or to empty.
+# With SYSTEM, only the generations of that system count.
 find_generation() {
   generation=
   for link in "$PROFILES"/system-*-link; do
-    [ "$(readlink -f "$link" || true)" = "$1" ] || continue
+    [ -L "$link" ] || continue
+    [ $# = 0 ] || [ "$(readlink -f "$link" || true)" = "$1" ] || continue
     number=${link##*/system-}
     number=${number%-link}
     if [ "$number" -gt "${generation:-0}" ]; then generation=$number; fi
