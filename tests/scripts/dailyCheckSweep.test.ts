@@ -2,6 +2,7 @@
  * Fails each read of the daily check in turn. The result must never be better than with that read,
  * and must say what was not checked. A first run finds the reads, so a new one is covered too.
  */
+import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { byName } from "../selection";
 import { CheckSandbox } from "./dailyCheck/run";
@@ -54,7 +55,7 @@ type SweptSite = [string, readonly Trouble[], string[]];
 
 const SITES = byName<SweptSite>(
   [
-    ["no fault", [], ["a time-out", "nothing", "an empty object"]],
+    ["no fault", [], ["a time-out", "nothing", "the beginning of the answer", "an empty object"]],
     ["all faults", TROUBLES, ["an error", "text"]],
     ...TROUBLES.map((one): SweptSite => [one, [one], []]),
   ],
@@ -89,15 +90,18 @@ const isWrite = ({ words }: Call): boolean => words.includes("create") || words.
 async function runCheck(site: CheckedSite, failed?: { read: string; failure: Failure }) {
   const before = site.result;
   const reads = new Map<string, Call>();
+  let hasFailed = false;
   const { code, log } = await sandbox.run((call) => {
     const read = nameOfRead(call);
     if (!isWrite(call)) reads.set(read, call);
     const right = site.answer(call);
-    return read === failed?.read ? failed.failure.change(right, call) : right;
+    const given = read === failed?.read ? failed.failure.change(right, call) : right;
+    hasFailed ||= !isDeepStrictEqual(given, right);
+    return given;
   });
   const isStored = site.result !== before;
   const result = isStored ? storedResult.parse(JSON.parse(site.result ?? "")) : undefined;
-  return { code, log, reads, result, faults: result?.faults ?? [], site };
+  return { code, log, reads, hasFailed, result, faults: result?.faults ?? [], site };
 }
 type Outcome = Awaited<ReturnType<typeof runCheck>>;
 
@@ -182,9 +186,13 @@ describe.each(SITES)("a site with %s", (_, troubles, inCi) => {
 
   test.each(failures)("never looks better if a read gives $name", async (failure) => {
     const breaches: string[] = [];
+    let failedReads = 0;
     for (const [read, call] of right.reads) {
       if (failure.isOfOutput && call.isDiscarded) continue;
       const seen = await runCheck(new CheckedSite(troubles), { read, failure });
+      // The right answer may be an error itself, such as NotFound.
+      if (!seen.hasFailed) continue;
+      failedReads += 1;
       const left = JSON.stringify({
         ...seen.result,
         time: "",
@@ -196,6 +204,7 @@ describe.each(SITES)("a site with %s", (_, troubles, inCi) => {
       if (all.length > 0) breaches.push(`${read}: ${all.join(", ")}`);
     }
     expect(breaches).toEqual([]);
+    expect(failedReads).toBeGreaterThan(10);
   });
 });
 

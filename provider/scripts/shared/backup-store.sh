@@ -2,13 +2,21 @@
 # k8up/backup-store has its address, and says which objects have its credentials: one line
 # `VARIABLE KIND NAME KEY` for each. The caller defines `kube`, which runs kubectl in k8up.
 
-# read_entry KIND NAME KEY: prints nothing if the object or its entry is missing.
+# read_entry KIND NAME KEY: prints nothing if the object or its entry is missing. The beginning of
+# an address is an address too, so a mark shows that the answer is whole.
 read_entry() {
   entry_value=.
   [ "$1" != secret ] || entry_value='base64decode .'
-  kube get --ignore-not-found \
-    --output="go-template={{with .data}}{{with index . \"$3\"}}{{$entry_value}}{{end}}{{end}}" \
-    -- "$1" "$2" </dev/null
+  entry_format="{{with .data}}{{with index . \"$3\"}}{{$entry_value}}{{end}}{{end}}:END"
+  entry_text=$(kube get --ignore-not-found --output="go-template=$entry_format" \
+    -- "$1" "$2" </dev/null) || return
+  case $entry_text in
+    '' | *:END) printf '%s' "${entry_text%:END}" ;;
+    *)
+      echo "$1 $2: the answer has an unexpected form" >&2
+      return 1
+      ;;
+  esac
 }
 
 # open_store DIRECTORY: sets `store`, and exports the variables of restic. Certificates go into the

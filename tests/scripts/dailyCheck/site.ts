@@ -187,5 +187,6 @@ function printObject(object: ApiObject, format: string): Answer {
   if (format.includes(".metadata.uid")) return { stdout: `${object.metadata.uid}.` };
   if (format.includes(".status")) return { stdout: object.status?.conditions[0]?.status ?? "" };
   const value = object.data?.[/index \. "(.*?)"/.exec(format)?.[1] ?? ""] ?? "";
-  return { stdout: format.includes("base64decode") ? atob(value) : value };
+  const afterActions = format.slice(format.lastIndexOf("}}") + 2);
+  return { stdout: (format.includes("base64decode") ? atob(value) : value) + afterActions };
 }
