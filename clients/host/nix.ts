@@ -134,6 +134,7 @@ async function run(
 }
 
 const LAST_LINES = 60;
+const LAST_CHARACTERS = 16_000;
 
 /** Lines that would bury the cause of a failure. A system has hundreds of derivations. */
 const NOISE = [
@@ -150,5 +151,5 @@ const CONSEQUENCE =
 function lastLines(text: string): string {
   const lines = text.replace(CONSEQUENCE, "").trimEnd().split("\n");
   const telling = lines.filter((line) => !NOISE.some((noise) => noise.test(line)));
-  return telling.slice(-LAST_LINES).map(printable).join("\n");
+  return telling.slice(-LAST_LINES).map(printable).join("\n").slice(-LAST_CHARACTERS);
 }

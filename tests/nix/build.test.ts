@@ -69,6 +69,12 @@ test("names the VM and the derivation, and ends with the log of the builder", as
   expect(message).not.toContain("\nline 100\n");
 });
 
+test("a very long line of the builder is cut", async () => {
+  const message = await failure(instantiated("seq -s , 20000; echo no such thing; exit 3"));
+  expect(message).toContain(",20000\nno such thing\n");
+  expect(message.length).toBeLessThan(17_000);
+});
+
 test("the list of derivations does not bury the cause", async () => {
   const lines = (await failure(instantiated("echo no such thing >&2; exit 3", 200))).split("\n");
   expect(lines[1]).toBe("no such thing");
