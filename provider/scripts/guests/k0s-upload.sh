@@ -32,8 +32,10 @@ upload_backup() {
   [ -z "$upload_fault$prune_fault" ]
 }
 
+# Reads all lines: in a unit, a writer whose reader has ended logs "Broken pipe".
 first_error_of() {
-  without_interruption <"$upload_directory/$1" | grep -m 1 . || echo "restic has timed out"
+  upload_error=$(without_interruption <"$upload_directory/$1" | sed '/^$/d' | sed -n 1p)
+  printf '%s\n' "${upload_error:-restic has timed out}"
 }
 
 # The module k0s-node writes networking.proxy into this file, one NAME=VALUE on each line. A unit
