@@ -122,7 +122,7 @@ set_profile() {
 # record_next_generation SYSTEM: records the generation that Nix will make as ours. The line comes
 # first, because a run that is repeated after a crash cannot tell who has made a generation.
 record_next_generation() {
-  find_generation
+  find_generation any
   # Nix uses the newest generation again if it has this system. That one may be the owner's.
   [ "$(readlink "$PROFILES/system-$generation-link" || true)" != "$1" ] || return 0
   next=$((${generation:-0} + 1))
@@ -139,13 +139,12 @@ list_own_generations() {
   done <"$own_generations"
 }
 
-# find_generation [SYSTEM]: sets `generation` to the number of the newest generation, or to empty.
-# With SYSTEM, only the generations of that system count.
+# find_generation SYSTEM|any: sets `generation` to the number of its newest generation, or to empty.
 find_generation() {
   generation=
   for link in "$PROFILES"/system-*-link; do
     [ -L "$link" ] || continue
-    [ $# = 0 ] || [ "$(readlink -f "$link" || true)" = "$1" ] || continue
+    [ "$1" = any ] || [ "$(readlink -f "$link" || true)" = "$1" ] || continue
     number=${link##*/system-}
     number=${number%-link}
     if [ "$number" -gt "${generation:-0}" ]; then generation=$number; fi
