@@ -2,8 +2,8 @@
 # k8up/backup-store has its address, and says which objects have its credentials: one line
 # `VARIABLE KIND NAME KEY` for each. The caller defines `kube`, which runs kubectl in k8up.
 
-# read_entry KIND NAME KEY: prints nothing if the object or its entry is missing. The beginning of
-# an address is an address too, so a mark shows that the answer is whole.
+# read_entry KIND NAME KEY: prints nothing if the object or its entry is missing. A cut address can
+# look valid, so kubectl ends its answer with a mark, and an answer without the mark is refused.
 read_entry() {
   entry_value=.
   [ "$1" != secret ] || entry_value='base64decode .'
