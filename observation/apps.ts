@@ -95,7 +95,8 @@ export async function readAppsStatus(
 ): Promise<AppsStatus> {
   const { pool } = context;
   const limits = within(context, ANSWER_SECONDS);
-  const objects = withSharedLists(pool.cluster().objects(limits));
+  const liveObjects = pool.cluster().objects(limits);
+  const objects = withSharedLists(liveObjects);
   const gaps: UnreadPart[] = [];
   const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
@@ -116,7 +117,7 @@ export async function readAppsStatus(
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
     const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
-    return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
+    return locateClaims(objects, { ...disks, suspects, workloads, liveObjects }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });

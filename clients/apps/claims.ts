@@ -22,28 +22,36 @@ export interface ClaimStatus extends DataCopies, VolumeData {
 export interface ClaimSurroundings extends WorkerDisks {
   /** Those of the whole cluster. Rook runs each OSD as one. Without them, Ceph is not read. */
   workloads: readonly KubeObject[] | undefined;
+  /** For a second list of the volumes, if `objects` shares its lists. */
+  liveObjects?: ObjectApi;
 }
+
+const listBoundVolumes = async (objects: ObjectApi): Promise<PersistentVolume[]> =>
+  (await listPersistentVolumes(objects)).filter(({ status }) => status.phase === "Bound");
 
 export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
   spec.csi?.driver.endsWith("rbd.csi.ceph.com") === true;
 
 /**
  * Lists the bound claims by name. That takes one request, two more with Ceph, and one script on
- * each worker that has local volumes.
+ * each worker that has local volumes. A loss takes one more request.
  */
 export async function locateClaims(
   objects: ObjectApi,
   surroundings: ClaimSurroundings,
   tryRead = requireRead,
 ): Promise<ClaimStatus[]> {
-  const { members, nodes, workloads } = surroundings;
-  const all = await listPersistentVolumes(objects);
-  const bound = all.filter(({ status }) => status.phase === "Bound");
+  const { members, nodes, workloads, liveObjects = objects } = surroundings;
+  const bound = await listBoundVolumes(objects);
   const ceph =
     workloads && bound.some(isOnRbd)
       ? await tryRead("Ceph", readCephObjects(objects, workloads))
       : undefined;
   const localData = await observeLocalData(bound, surroundings);
+  // The provisioner erases the directory of a PVC that was deleted after the first list.
+  const hasLoss = [...localData.values()].some(({ loss }) => loss !== undefined);
+  const stillBound = hasLoss ? await tryRead("the PVCs", listBoundVolumes(liveObjects)) : bound;
+  const names = new Set((stillBound ?? bound).map(({ metadata }) => metadata.name));
   const vms = new Map(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),
   );
@@ -75,6 +83,7 @@ export async function locateClaims(
   };
 
   return bound
+    .filter(({ metadata }) => names.has(metadata.name))
     .map((volume) => {
       const { claimRef, capacity } = volume.spec;
       const place = locate(volume);

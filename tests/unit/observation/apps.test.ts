@@ -7,14 +7,29 @@ import { statusOf } from "../operations/status/statusOf";
 import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../clients/apps/objects";
 import { clusterWith, onNodes, pod, volume, workload } from "../clients/apps/objects";
 import { run, schedule } from "../clients/k8up/objects";
+import type { FakeApi } from "../clients/kube/fakeApi";
 
 jest.mock("../../../observation/workerDisks");
 
 const K8UP = "/apis/k8up.io/v1";
 
-/** Each app has lost its directory, and the last backup has failed. `broken`: a path, or `ssh`. */
+const localVolume = (name: string, phase: string, claim = name) =>
+  volume(
+    name,
+    {
+      ...onNodes("kw1"),
+      local: { path: name },
+      claimRef: { namespace: "shop", name: claim, uid: name },
+    },
+    phase,
+  );
+
+/**
+ * Each app has lost its directory, and the last backup has failed. `broken`: a path, or `ssh`.
+ * `atLogin` changes the cluster while the worker is read.
+ */
 async function read(
-  { count = 1, broken = "none", hasPods = true, phase = "Bound" },
+  { count = 1, broken = "none", hasPods = true, phase = "Bound", atLogin = (_: FakeApi) => {} },
   depth?: AppsDepth,
 ) {
   const names = Array.from({ length: count }, (_, index) => `app${index}`);
@@ -27,17 +42,7 @@ async function read(
   const { api, objects } = clusterWith({
     [DEPLOYMENTS]: names.map((name) => workload(name)),
     [PODS]: hasPods ? names.map(waiting) : [],
-    [VOLUMES]: names.map((name) =>
-      volume(
-        name,
-        {
-          ...onNodes("kw1"),
-          local: { path: name },
-          claimRef: { namespace: "shop", name, uid: name },
-        },
-        phase,
-      ),
-    ),
+    [VOLUMES]: names.map((name) => localVolume(name, phase)),
     [`${K8UP}/schedules`]: ["shop", ...names].map((name) => schedule(name)),
     [`${K8UP}/backups`]: [run(2, "Failed")],
   });
@@ -45,7 +50,10 @@ async function read(
     if (path.startsWith(broken)) throw new Error("forbidden");
   };
   const missing = new Map(broken === "ssh" ? [] : names.map((name) => [name, false]));
-  const findPaths = jest.fn(() => Promise.resolve(missing));
+  const findPaths = jest.fn(() => {
+    atLogin(api);
+    return Promise.resolve(missing);
+  });
   const members = { kw1: MEMBERS.kw1 };
   jest
     .mocked(openWorkerDisks)
@@ -83,6 +91,24 @@ test("the logins and the requests do not grow with the apps", async () => {
 test("an up without changes logs in to a worker only if a pod waits for its claim", async () => {
   expect((await read({ hasPods: false }, "suspects")).cost.logins).toBe(0);
   expect((await read({}, "suspects")).faults).toEqual([DATA, BACKUP]);
+});
+
+test.each([
+  ["released", [localVolume("app0", "Released")]],
+  ["deleted", []],
+  ["replaced", [localVolume("next", "Bound", "app0")]],
+])("a volume that is %s while its worker is read has lost no data", async (_, items) => {
+  const atLogin = (api: FakeApi) => api.set(VOLUMES, { items });
+  expect((await read({ atLogin })).faults).toEqual([BACKUP]);
+});
+
+test("a missing directory stays a loss if the volumes cannot be listed again", async () => {
+  const atLogin = (api: FakeApi) => {
+    api.before = ({ path }) => {
+      if (path.startsWith(VOLUMES)) throw new Error("forbidden");
+    };
+  };
+  expect((await read({ atLogin })).faults).toEqual(["the PVCs", DATA, BACKUP]);
 });
 
 test("a released volume without its directory is lost", async () => {
