@@ -89,3 +89,27 @@ test("a backup of the cluster gets the marks of its VMs as tags", async () => {
   expect(await send("kc1@5,kw1@5=2")).toContain(" --host=uid --tag=kc1@5,kw1@5=2 --stdin ");
   expect(await send("")).toContain(" --host=uid --stdin ");
 });
+
+test.each([
+  // More lines than a pipe holds.
+  ["echo; echo 'Fatal: no space'; seq 100000", "Fatal: no space"],
+  [
+    "echo 'signal terminated received, cleaning up'; echo 'Fatal: canceled'",
+    "restic has timed out",
+  ],
+])("an upload that fails with `%s` records and logs only: %s", async (errors, fault) => {
+  // systemd starts a unit with SIGPIPE ignored.
+  const script = `trap '' PIPE
+    exec 2>&1
+    ${assembleScript("k0s-upload")}
+    RUN=$work K0S_BACKUPS=/dev archive_name=null
+    wants_upload() { :; }
+    send_backup() { { ${errors}; } >&2; return 1; }
+    record_backup() { echo "recorded: $1"; }
+    upload_backup 60 || echo failed`;
+  expect((await bash(script)).split("\n")).toEqual([
+    `recorded: ${fault}`,
+    `the upload of the backup failed: ${fault}`,
+    "failed",
+  ]);
+});
