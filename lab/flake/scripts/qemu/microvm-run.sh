@@ -17,18 +17,22 @@ accel=tcg
 if [ -w /dev/kvm ] && grep -Eqw 'vmx|svm' /proc/cpuinfo; then accel=kvm; fi
 
 cpu=max
+smp=$(cat "$share/vcpu")
 parameters="reboot=t panic=-1 quiet"
 # Newer instructions, the mitigations and precise timers are slow under emulation.
 if [ "$accel" = tcg ]; then
   cpu=Westmere
   parameters+=" mitigations=off highres=off preempt=none audit=0 lsm=yama psi=0"
+  # In a machine for one processor, the emulation drops the memory barriers of locked instructions.
+  # The guest can then miss an answer of virtiofsd, and waits for it forever.
+  if [ "$smp" = 1 ]; then smp=1,maxcpus=2; fi
 fi
 
 # shellcheck disable=SC2054 # QEMU's commas
 arguments=(
   -name "$name"
   -M "q35,accel=$accel,acpi=on,mem-merge=on"
-  -m "$memory" -smp "$(cat "$share/vcpu")"
+  -m "$memory" -smp "$smp"
   -nodefaults -no-user-config -no-reboot
   -kernel "$boot/vmlinuz" -initrd "$boot/initrd"
   -chardev stdio,id=stdio,signal=off -device virtio-rng-pci -serial chardev:stdio
