@@ -10,8 +10,12 @@ mdns() {
     python3 /scenario/mdns.py "${@:2}"
 }
 
-# finds PLACE OWN_ADDRESS NAME ANSWER
-finds() { [ "$(mdns "$1" ask "$2" "$3" 2>>/tmp/ask.log)" = "$4" ]; }
+# finds PLACE OWN_ADDRESS NAME ANSWER: on a busy machine, an answer can take long.
+finds() {
+  local seconds=240
+  [ "$4" != nothing ] || seconds=5
+  [ "$(mdns "$1" ask "$2" "$3" "$seconds" 2>>/tmp/ask.log)" = "$4" ]
+}
 
 # offer PLACE OWN_ADDRESS NAME: returns after the announcements, so only a query can find it.
 offer() {
@@ -75,10 +79,10 @@ eventually reaches kw1 198.19.30.50
 [ -z "$(inside kw1 ip -6 address show dev iot)" ] || failed "IPv6 in the VLAN"
 
 echo "scenario: mDNS works in both directions, but only on the adapter iot"
-eventually finds kw1 198.19.30.31 lamp 198.19.30.50
+finds kw1 198.19.30.31 lamp 198.19.30.50 || failed "mDNS from the worker"
 finds kw1 198.18.0.31 lamp nothing || failed "mDNS on the adapter of the LAN"
 offer kw1 198.19.30.31 home
-eventually finds lamp 198.19.30.50 home 198.19.30.31
+finds lamp 198.19.30.50 home 198.19.30.31 || failed "mDNS from the lamp"
 
 echo "scenario: the further rule opens the port of the app"
 inside kw1 nft flush ruleset

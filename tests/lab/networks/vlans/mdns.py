@@ -1,6 +1,7 @@
 """Offers a service or asks for it, with the library that Home Assistant uses for mDNS.
 
-mdns.py offer|ask OWN_ADDRESS NAME
+mdns.py offer OWN_ADDRESS NAME
+mdns.py ask OWN_ADDRESS NAME SECONDS
 """
 import signal
 import sys
@@ -16,15 +17,15 @@ def offer(zeroconf: Zeroconf, service: str, address: str) -> None:
     signal.pause()
 
 
-def ask(zeroconf: Zeroconf, service: str) -> None:
+def ask(zeroconf: Zeroconf, service: str, seconds: int) -> None:
     # QM asks for an answer by multicast.
-    found = zeroconf.get_service_info(KIND, service, 5000, DNSQuestionType.QM)
+    found = zeroconf.get_service_info(KIND, service, seconds * 1000, DNSQuestionType.QM)
     print(found.parsed_addresses()[0] if found else "nothing")
 
 
-action, own_address, name = sys.argv[1:]
+action, own_address, name, *limit = sys.argv[1:]
 with Zeroconf(interfaces=[own_address]) as instance:
     if action == "offer":
         offer(instance, f"{name}.{KIND}", own_address)
     else:
-        ask(instance, f"{name}.{KIND}")
+        ask(instance, f"{name}.{KIND}", int(limit[0]))
