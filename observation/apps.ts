@@ -94,9 +94,8 @@ export async function readAppsStatus(
   now = Date.now(),
 ): Promise<AppsStatus> {
   const { pool } = context;
-  const limits = within(context, ANSWER_SECONDS);
-  const liveObjects = pool.cluster().objects(limits);
-  const objects = withSharedLists(liveObjects);
+  const openNewClient = (): ObjectApi => pool.cluster().objects(within(context, ANSWER_SECONDS));
+  const objects = withSharedLists(openNewClient());
   const gaps: UnreadPart[] = [];
   const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
@@ -117,7 +116,7 @@ export async function readAppsStatus(
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
     const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
-    return locateClaims(objects, { ...disks, suspects, workloads, liveObjects }, tryRead);
+    return locateClaims(objects, { ...disks, suspects, workloads, openNewClient }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });

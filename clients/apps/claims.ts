@@ -1,7 +1,7 @@
 /** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
 import { requireRead } from "../../base/reading";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
-import { allowsNode, listPersistentVolumes, pvcTitle } from "../kube/volumes";
+import { allowsNode, hasRetainPolicy, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { assessCephPool, pinnedNodeName, readCephObjects } from "./cephCopies";
 import type { DataCopies } from "./cephCopies";
@@ -22,8 +22,8 @@ export interface ClaimStatus extends DataCopies, VolumeData {
 export interface ClaimSurroundings extends WorkerDisks {
   /** Those of the whole cluster. Rook runs each OSD as one. Without them, Ceph is not read. */
   workloads: readonly KubeObject[] | undefined;
-  /** For a second list of the volumes, if `objects` shares its lists. */
-  liveObjects?: ObjectApi;
+  /** For a second list of the volumes, after the workers were read. Default: the same client. */
+  openNewClient?: () => ObjectApi;
 }
 
 const listBoundVolumes = async (objects: ObjectApi): Promise<PersistentVolume[]> =>
@@ -34,14 +34,14 @@ export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
 
 /**
  * Lists the bound claims by name. That takes one request, two more with Ceph, and one script on
- * each worker that has local volumes. A loss takes one more request.
+ * each worker that has local volumes. A missing directory takes one more request.
  */
 export async function locateClaims(
   objects: ObjectApi,
   surroundings: ClaimSurroundings,
   tryRead = requireRead,
 ): Promise<ClaimStatus[]> {
-  const { members, nodes, workloads, liveObjects = objects } = surroundings;
+  const { members, nodes, workloads, openNewClient = () => objects } = surroundings;
   const bound = await listBoundVolumes(objects);
   const ceph =
     workloads && bound.some(isOnRbd)
@@ -49,8 +49,11 @@ export async function locateClaims(
       : undefined;
   const localData = await observeLocalData(bound, surroundings);
   // The provisioner erases the directory of a PVC that was deleted after the first list.
-  const hasLoss = [...localData.values()].some(({ loss }) => loss !== undefined);
-  const stillBound = hasLoss ? await tryRead("the PVCs", listBoundVolumes(liveObjects)) : bound;
+  const mayBeErased = (volume: PersistentVolume): boolean =>
+    localData.get(volume)?.loss?.cause === "directory missing" && !hasRetainPolicy(volume);
+  const stillBound = bound.some(mayBeErased)
+    ? await tryRead("the PVCs", listBoundVolumes(openNewClient()))
+    : bound;
   const names = new Set((stillBound ?? bound).map(({ metadata }) => metadata.name));
   const vms = new Map(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),
@@ -83,7 +86,7 @@ export async function locateClaims(
   };
 
   return bound
-    .filter(({ metadata }) => names.has(metadata.name))
+    .filter((volume) => !mayBeErased(volume) || names.has(volume.metadata.name))
     .map((volume) => {
       const { claimRef, capacity } = volume.spec;
       const place = locate(volume);

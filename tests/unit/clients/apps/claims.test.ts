@@ -74,6 +74,17 @@ describe("the data of a local volume", () => {
     expect(await claimsIn({ [VOLUMES]: volumes }, disk(true))).toMatchObject([{ data: "unknown" }]);
   });
 
+  test.each([
+    ["Delete", []],
+    ["Retain", ["gone"]],
+  ])("with the policy %s and a PVC that is deleted meanwhile is %j", async (policy, expected) => {
+    const one = local("third");
+    const volumes = [{ ...one, spec: { ...one.spec, persistentVolumeReclaimPolicy: policy } }];
+    const later = { ...disk(false), openNewClient: () => clusterWith({ [VOLUMES]: [] }).objects };
+    const claims = await claimsIn({ [VOLUMES]: volumes }, later);
+    expect(claims.map(({ data }) => data)).toEqual(expected);
+  });
+
   test("takes one script for each worker", async () => {
     const disks = disk(true);
     await claimsIn({ [VOLUMES]: [local("third"), local("third", "logs")] }, disks);
