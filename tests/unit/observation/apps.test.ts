@@ -13,6 +13,8 @@ jest.mock("../../../observation/workerDisks");
 
 const K8UP = "/apis/k8up.io/v1";
 
+const UNCHANGED: (api: FakeApi) => void = () => undefined;
+
 const localVolume = (name: string, phase: string, claim = name) =>
   volume(
     name,
@@ -29,7 +31,7 @@ const localVolume = (name: string, phase: string, claim = name) =>
  * `atLogin` changes the cluster while the worker is read.
  */
 async function read(
-  { count = 1, broken = "none", hasPods = true, phase = "Bound", atLogin = (_: FakeApi) => {} },
+  { count = 1, broken = "none", hasPods = true, phase = "Bound", atLogin = UNCHANGED },
   depth?: AppsDepth,
 ) {
   const names = Array.from({ length: count }, (_, index) => `app${index}`);
