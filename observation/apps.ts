@@ -27,6 +27,7 @@ import type { ObjectApi } from "../clients/kube/objectClient";
 import { withSharedLists } from "../clients/kube/sharedLists";
 import {
   mountedClaims,
+  isVolumeBound,
   isVolumeReleased,
   listPersistentVolumes,
   pvcTitle,
@@ -94,8 +95,7 @@ export async function readAppsStatus(
   now = Date.now(),
 ): Promise<AppsStatus> {
   const { pool } = context;
-  const openNewClient = (): ObjectApi => pool.cluster().objects(within(context, ANSWER_SECONDS));
-  const objects = withSharedLists(openNewClient());
+  const objects = withSharedLists(pool.cluster().objects(within(context, ANSWER_SECONDS)));
   const gaps: UnreadPart[] = [];
   const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
@@ -116,7 +116,7 @@ export async function readAppsStatus(
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
     const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
-    return locateClaims(objects, { ...disks, suspects, workloads, openNewClient }, tryRead);
+    return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });
@@ -268,7 +268,7 @@ export async function observeVolumeData(
   if (!isOnRbd(volume)) {
     return (await observeLocalData([volume], disks)).get(volume) ?? UNKNOWN_VOLUME_DATA;
   }
-  if (volume.status.phase !== "Bound") return UNKNOWN_VOLUME_DATA;
+  if (!isVolumeBound(volume)) return UNKNOWN_VOLUME_DATA;
   const objects = cluster.objects(limits);
   const claims = await locateClaims(objects, {
     ...disks,

@@ -3,6 +3,7 @@ import { within } from "../base/wait";
 import type { WorkerDisks } from "../clients/apps/localData";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { findGuestPaths } from "../clients/host/reads";
+import { listPersistentVolumes } from "../clients/kube/volumes";
 import type { ReadContext } from "./connections";
 import { contactGuest } from "./guests";
 
@@ -13,6 +14,9 @@ export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"
     members: pool.cluster().config.members,
     nodes,
     closed: (host) => pool.closed(host),
+    // With a time limit of its own: slow workers can use up that of the first list.
+    listVolumes: () =>
+      listPersistentVolumes(pool.cluster().objects(within(context, ANSWER_SECONDS))),
     async findPaths(name, { host, address }, paths): Promise<Map<string, boolean>> {
       try {
         const { k0s } = await contactGuest(context, { name, host, address });

@@ -1,7 +1,7 @@
 /** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
 import { requireRead } from "../../base/reading";
 import type { ObjectApi, KubeObject } from "../kube/objectClient";
-import { allowsNode, hasRetainPolicy, listPersistentVolumes, pvcTitle } from "../kube/volumes";
+import { allowsNode, isVolumeBound, listPersistentVolumes, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { assessCephPool, pinnedNodeName, readCephObjects } from "./cephCopies";
 import type { DataCopies } from "./cephCopies";
@@ -22,12 +22,7 @@ export interface ClaimStatus extends DataCopies, VolumeData {
 export interface ClaimSurroundings extends WorkerDisks {
   /** Those of the whole cluster. Rook runs each OSD as one. Without them, Ceph is not read. */
   workloads: readonly KubeObject[] | undefined;
-  /** For a second list of the volumes, after the workers were read. Default: the same client. */
-  openNewClient?: () => ObjectApi;
 }
-
-const listBoundVolumes = async (objects: ObjectApi): Promise<PersistentVolume[]> =>
-  (await listPersistentVolumes(objects)).filter(({ status }) => status.phase === "Bound");
 
 export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
   spec.csi?.driver.endsWith("rbd.csi.ceph.com") === true;
@@ -41,20 +36,13 @@ export async function locateClaims(
   surroundings: ClaimSurroundings,
   tryRead = requireRead,
 ): Promise<ClaimStatus[]> {
-  const { members, nodes, workloads, openNewClient = () => objects } = surroundings;
-  const bound = await listBoundVolumes(objects);
+  const { members, nodes, workloads } = surroundings;
+  const bound = (await listPersistentVolumes(objects)).filter(isVolumeBound);
   const ceph =
     workloads && bound.some(isOnRbd)
       ? await tryRead("Ceph", readCephObjects(objects, workloads))
       : undefined;
   const localData = await observeLocalData(bound, surroundings);
-  // The provisioner erases the directory of a PVC that was deleted after the first list.
-  const mayBeErased = (volume: PersistentVolume): boolean =>
-    localData.get(volume)?.loss?.cause === "directory missing" && !hasRetainPolicy(volume);
-  const stillBound = bound.some(mayBeErased)
-    ? await tryRead("the PVCs", listBoundVolumes(openNewClient()))
-    : bound;
-  const names = new Set((stillBound ?? bound).map(({ metadata }) => metadata.name));
   const vms = new Map(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),
   );
@@ -86,7 +74,6 @@ export async function locateClaims(
   };
 
   return bound
-    .filter((volume) => !mayBeErased(volume) || names.has(volume.metadata.name))
     .map((volume) => {
       const { claimRef, capacity } = volume.spec;
       const place = locate(volume);

@@ -3,10 +3,11 @@
  * created again with an empty disk, its claims stay Bound to directories that do not exist.
  */
 import type { ClosedHostReason } from "../../base/configSchema";
+import { takeReading } from "../../base/reading";
 import { getOrCreate } from "../../contract/collections";
 import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
 import type { KubeLabels } from "../kube/objects";
-import { allowsNode, pvcTitle } from "../kube/volumes";
+import { allowsNode, hasRetainPolicy, isVolumeBound, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 
 const HOSTNAME = "kubernetes.io/hostname";
@@ -41,6 +42,8 @@ export interface WorkerDisks {
   closed(host: string): ClosedHostReason | undefined;
   /** Path -> whether it exists in the guest. Omits what could not be read. */
   findPaths(vm: string, member: ClusterMember, paths: string[]): Promise<Map<string, boolean>>;
+  /** The volumes as they are now. Absent if those that are judged did not come from the API. */
+  listVolumes?: (() => Promise<PersistentVolume[]>) | undefined;
 }
 
 export const UNKNOWN_VOLUME_DATA: VolumeData = { data: "unknown" };
@@ -74,7 +77,28 @@ export async function observeLocalData(
     if (node !== undefined) getOrCreate(byNode, node, () => []).push(volume);
   }
   const found = await Promise.all([...byNode].map(([node, own]) => observeNode(node, own, disks)));
-  return lookOnOtherMembers(new Map(found.flat()), disks);
+  return lookOnOtherMembers(await withoutErasedVolumes(new Map(found.flat()), disks), disks);
+}
+
+/**
+ * Keeps a deletion from counting as a loss: the provisioner erases the directory of a PVC that was
+ * deleted after the volumes were listed. If they cannot be listed again, the loss stays.
+ */
+async function withoutErasedVolumes(
+  seen: Map<PersistentVolume, VolumeData>,
+  { listVolumes }: WorkerDisks,
+): Promise<Map<PersistentVolume, VolumeData>> {
+  const mayBeErased = [...seen.keys()]
+    .filter((volume) => seen.get(volume)?.loss?.cause === "directory missing")
+    .filter((volume) => isVolumeBound(volume) && !hasRetainPolicy(volume));
+  if (mayBeErased.length === 0 || listVolumes === undefined) return seen;
+  const now = await takeReading("the PVCs", listVolumes());
+  if (!now.isRead) return seen;
+  const stillBound = new Set(now.value.filter(isVolumeBound).map(({ metadata }) => metadata.uid));
+  for (const volume of mayBeErased) {
+    if (!stillBound.has(volume.metadata.uid)) seen.delete(volume);
+  }
+  return seen;
 }
 
 async function lookOnOtherMembers(

@@ -148,6 +148,8 @@ export const isProvisionedName = (name: string): boolean =>
 export const hasRetainPolicy = ({ spec }: PersistentVolume): boolean =>
   spec.persistentVolumeReclaimPolicy === "Retain";
 
+export const isVolumeBound = ({ status }: PersistentVolume): boolean => status.phase === "Bound";
+
 /** Whether its claim was deleted. The phase alone may be stale: a controller writes it later. */
 export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
   status.phase === "Released" && spec.claimRef.uid !== "";

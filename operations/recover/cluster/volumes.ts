@@ -3,7 +3,7 @@ import { vmHostName } from "../../../base/clusterConfig";
 import { localVolumeNode, observeLocalData } from "../../../clients/apps/localData";
 import type { VolumeData } from "../../../clients/apps/localData";
 import { volumeChosenAt } from "../../../clients/k8up/history";
-import { pvcTitle } from "../../../clients/kube/volumes";
+import { isVolumeBound, pvcTitle } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import {
   CLAIM_DATA_SINCE,
@@ -54,13 +54,12 @@ export async function surveyVolumes(
 ): Promise<SurveyedVolume[]> {
   const { pool } = context;
   const cluster = pool.cluster();
-  const disks = openWorkerDisks(
-    context,
-    lost.hasApi ? (await cluster.observe(context)).nodes : new Map(),
-  );
+  const disks = lost.hasApi
+    ? openWorkerDisks(context, (await cluster.observe(context)).nodes)
+    : { ...openWorkerDisks(context, new Map()), listVolumes: undefined };
   const objects = lost.hasApi ? cluster.objects(context) : undefined;
   const interim = await selectInterimVolumes(volumes, objects);
-  const bound = volumes.filter((one) => one.status.phase === "Bound" && !interim.includes(one));
+  const bound = volumes.filter((one) => isVolumeBound(one) && !interim.includes(one));
   const seen = await observeLocalData(bound, disks);
   const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
   const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");

@@ -11,6 +11,8 @@ import type { FakeApi } from "../clients/kube/fakeApi";
 
 jest.mock("../../../observation/workerDisks");
 
+const actual = jest.requireActual("../../../observation/workerDisks");
+
 const K8UP = "/apis/k8up.io/v1";
 
 const UNCHANGED: (api: FakeApi) => void = () => undefined;
@@ -59,14 +61,19 @@ async function read(
   const members = { kw1: MEMBERS.kw1 };
   jest
     .mocked(openWorkerDisks)
-    .mockReturnValue({ members, nodes: NODES, closed: () => undefined, findPaths });
-  const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes: NODES }) };
+    .mockImplementation((...given) => ({ ...actual.openWorkerDisks(...given), findPaths }));
+  const cluster = {
+    config: { members },
+    objects: jest.fn(() => objects),
+    observe: () => Promise.resolve({ nodes: NODES }),
+  };
   const pool = { cluster: () => cluster, names: () => [], closed: () => undefined, config: {} };
   const { signal } = new AbortController();
   const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
   const faults = statusOf({ apps }).findings.filter(({ severity }) => severity === "fault");
   const cost = { requests: api.requests.length, logins: findPaths.mock.calls.length };
-  return { faults: faults.map(({ object }) => object), cost, apps };
+  const deadlines = cluster.objects.mock.calls.map(([limits]) => limits.deadline);
+  return { faults: faults.map(({ object }) => object), cost, apps, deadlines };
 }
 
 const DATA = "data of shop/app0";
@@ -99,6 +106,7 @@ test.each([
   ["released", [localVolume("app0", "Released")]],
   ["deleted", []],
   ["replaced", [localVolume("next", "Bound", "app0")]],
+  ["made again", [{ ...localVolume("app0", "Bound"), metadata: { name: "pvc-app0", uid: "new" } }]],
 ])("a volume that is %s while its worker is read has lost no data", async (_, items) => {
   const atLogin = (api: FakeApi) => api.set(VOLUMES, { items });
   expect((await read({ atLogin })).faults).toEqual([BACKUP]);
@@ -110,7 +118,14 @@ test("a missing directory stays a loss if the volumes cannot be listed again", a
       if (path.startsWith(VOLUMES)) throw new Error("forbidden");
     };
   };
-  expect((await read({ atLogin })).faults).toEqual(["the PVCs", DATA, BACKUP]);
+  expect((await read({ atLogin })).faults).toEqual([DATA, BACKUP]);
+});
+
+test("a slow worker does not use up the time of the second list", async () => {
+  const now = jest.spyOn(Date, "now").mockReturnValue(0);
+  const { deadlines } = await read({ atLogin: () => now.mockReturnValue(3_600_000) });
+  now.mockRestore();
+  expect(deadlines.at(-1)).toBeGreaterThan(3_600_000);
 });
 
 test("a released volume without its directory is lost", async () => {

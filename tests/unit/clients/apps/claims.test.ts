@@ -75,14 +75,13 @@ describe("the data of a local volume", () => {
   });
 
   test.each([
-    ["Delete", []],
-    ["Retain", ["gone"]],
-  ])("with the policy %s and a PVC that is deleted meanwhile is %j", async (policy, expected) => {
+    ["Delete", "unknown"],
+    ["Retain", "gone"],
+  ])("with the policy %s and a PVC that is deleted meanwhile is %s", async (policy, expected) => {
     const one = local("third");
     const volumes = [{ ...one, spec: { ...one.spec, persistentVolumeReclaimPolicy: policy } }];
-    const later = { ...disk(false), openNewClient: () => clusterWith({ [VOLUMES]: [] }).objects };
-    const claims = await claimsIn({ [VOLUMES]: volumes }, later);
-    expect(claims.map(({ data }) => data)).toEqual(expected);
+    const later = { ...disk(false), listVolumes: () => Promise.resolve([]) };
+    expect(await claimsIn({ [VOLUMES]: volumes }, later)).toMatchObject([{ data: expected }]);
   });
 
   test("takes one script for each worker", async () => {

@@ -43,7 +43,7 @@ export const pod = (app: string, status: object, spec: object = {}, metadata: ob
 });
 
 export const volume = (name: string, spec: object, phase = "Bound") => ({
-  metadata: { name: `pvc-${name}` },
+  metadata: { name: `pvc-${name}`, uid: `volume of ${name}` },
   spec: { capacity: { storage: "1Gi" }, claimRef: { namespace: "shop", name }, ...spec },
   status: { phase },
 });

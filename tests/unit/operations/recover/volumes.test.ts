@@ -3,7 +3,7 @@ import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
 import { interimName } from "../../../../operations/backups/claims/interim";
 import { surveyVolumes } from "../../../../operations/recover/cluster/volumes";
-import { VOLUMES, clusterWith, volume } from "../../clients/apps/objects";
+import { MEMBERS, VOLUMES, clusterWith, onNodes, volume } from "../../clients/apps/objects";
 
 jest.mock("../../../../observation/workerDisks");
 
@@ -11,14 +11,14 @@ const INTERIM = interimName({ namespace: "shop", name: "data" }).name;
 const MARK = { "pulumi-microvm/restoring": "shop/data" };
 
 /** `annotations`: of each PVC. Undefined: no API answers, and the volumes are a backup's. */
-async function survey(volumes: { spec: object }[], annotations?: object) {
+async function survey(volumes: { spec: object }[], annotations?: object, disks = {}) {
   const { api, objects } = clusterWith({ [VOLUMES]: volumes });
   for (const name of [INTERIM, "restore-1798980000"]) {
     const claim = { metadata: { namespace: "shop", name, annotations }, spec: {} };
     api.set(`/api/v1/namespaces/shop/persistentvolumeclaims/${name}`, claim);
   }
   const nodes = new Map();
-  jest.mocked(openWorkerDisks).mockReturnValue({ nodes, members: {} });
+  jest.mocked(openWorkerDisks).mockReturnValue({ nodes, members: {}, ...disks });
   const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes }) };
   const context = { pool: { cluster: () => cluster, names: () => [] } };
   const lost = { vms: [], isCephLost: false, hasApi: annotations !== undefined };
@@ -44,4 +44,18 @@ test("an interim PVC is known by its mark, by that of its volume, or by its PVC"
   expect(await survey([interim], MARK)).toEqual([]);
   expect(await survey([filled])).toEqual([]);
   expect(await survey([interim, volume("data", {})])).toMatchObject([{ claim: "shop/data" }]);
+});
+
+test.each([
+  ["the API", "unknown", {}],
+  ["a backup", "gone", undefined],
+])("a volume from %s, without a directory or a PVC now, is %s", async (_, data, annotations) => {
+  const disks = {
+    members: MEMBERS,
+    closed: () => undefined,
+    findPaths: () => Promise.resolve(new Map([["/data", false]])),
+    listVolumes: () => Promise.resolve([]),
+  };
+  const local = volume("data", { ...onNodes("kw1"), local: { path: "/data" } });
+  expect(await survey([local], annotations, disks)).toMatchObject([{ data }]);
 });
