@@ -34,7 +34,9 @@ const WITH_KVM = ["-accel", "kvm", "-cpu", "host", "-smp", "4"];
 const SLOW_FEATURES = ["la57", "erms", "fsrm", "avx", "avx2", "smap", "pku", "pks"];
 /** With XSAVE, random programs of a VM crash. */
 const EMULATED_CPU = ["max", ...[...SLOW_FEATURES, "xsave"].map((name) => `${name}=off`)].join();
-const EMULATED = ["-accel", "tcg,tb-size=2048", "-cpu", EMULATED_CPU, "-smp", "1"];
+/** Without room for a second processor, the emulation drops the barriers that virtio needs. */
+const ONE_PROCESSOR = "1,maxcpus=2";
+const EMULATED = ["-accel", "tcg,tb-size=2048", "-cpu", EMULATED_CPU, "-smp", ONE_PROCESSOR];
 
 export class Qemu {
   readonly consoleLog: string;

@@ -1,7 +1,8 @@
 #!/bin/bash
 # Runs the guest in QEMU with the arguments of microvm.nix's QEMU runner (lib/runners/qemu.nix) and
 # microvm.qemu.machine = "q35": the machine `microvm` has no usable clock under TCG. Uses TCG if
-# there is no KVM. Kernel and initramfs come from the host: lab/guest.
+# there is no KVM, and then another processor model, with room for a second processor. Kernel and
+# initramfs come from the host: lab/guest.
 set -eu
 # The real script names its programs by their store paths.
 export PATH=/usr/sbin:/usr/bin
