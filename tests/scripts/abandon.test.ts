@@ -7,8 +7,8 @@ import { listFoundVms } from "../../operations/namesakes/survey";
 import { withOpenHosts } from "../../operations/stack/stackHosts";
 import { setAbandonedVmAside } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
-import { stepsUpTo } from "../sample";
-import { GUARD, SOAK, spread } from "../selection";
+import { GUARD } from "../selection";
+import { distinctKillsOnHosts } from "./distinctKills";
 import { FIRST, hosts, hv1, runningOn, siteWith, snapshot, stack, useMovedVm } from "./movedVm";
 import { IMAGE } from "./remedies/site";
 
@@ -79,10 +79,9 @@ test("the old disk stays beside that of the new VM", async () => {
 test(`a step that is killed is finished by the next run ${GUARD}`, async () => {
   await stopWithBackups();
   const reset = snapshot("stopped");
-  await setAside();
-  const last = hosts.commands.get("microvm-abandon") ?? 0;
-  expect(last).toBeGreaterThan(0);
-  for (const command of spread(stepsUpTo(last), 3, SOAK)) {
+  const commands = (await distinctKillsOnHosts(hosts, setAside, 3))("microvm-abandon");
+  expect(commands).not.toEqual([]);
+  for (const command of commands) {
     reset();
     hosts.kill = { step: "microvm-abandon", command };
     await expect(setAside()).rejects.toThrow();

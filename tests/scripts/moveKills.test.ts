@@ -1,7 +1,7 @@
-/** A move that is killed at each of its steps. The soak kills it at each command. */
+/** A move that is killed at each of its steps. The soak kills it in each state of the files. */
 import * as fs from "node:fs";
-import { stepsUpTo } from "../sample";
-import { GUARD, SOAK, spread } from "../selection";
+import { GUARD, spread } from "../selection";
+import { distinctKillsOnHosts } from "./distinctKills";
 import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv2, killMoveAt } from "./movedVm";
 import {
   runningOn,
@@ -25,14 +25,13 @@ const STEPS = [
   "microvm-apply",
 ];
 let beforeMove: () => void;
-let commands: Map<string, number>;
+let commandsOf: (step: string) => number[];
 
 useMovedVm();
 beforeAll(async () => {
   await killMoveAt("hold");
   beforeMove = snapshot("before");
-  await stack.up(MOVED);
-  commands = new Map(hosts.commands);
+  commandsOf = await distinctKillsOnHosts(hosts, () => stack.up(MOVED), 1);
 });
 
 async function undo(): Promise<void> {
@@ -53,9 +52,8 @@ async function finish(): Promise<void> {
 test.each(spread(STEPS, 2))(
   `killed in %s, the VM runs at most once and with its newest data ${GUARD}`,
   async (step) => {
-    const last = commands.get(step) ?? 0;
-    expect(last).toBeGreaterThan(0);
-    for (const command of spread(stepsUpTo(last), 1, SOAK)) {
+    expect(commandsOf(step)).not.toEqual([]);
+    for (const command of commandsOf(step)) {
       beforeMove();
       await killMoveAt(step, command);
       expect(runningOn().length).toBeLessThan(2);

@@ -21,8 +21,8 @@ export class TwoHosts {
   forgetsHv1 = false;
   /** Before this command of this step, the script dies, and both hosts go off. */
   kill: { step: string; command: number } | undefined;
-  /** Step -> the number of its commands in its last run. */
-  readonly commands = new Map<string, number>();
+  /** Called before each step. Its result is called after it, with the number of its commands. */
+  watch: ((step: string, box: Sandbox) => (commands: number) => void) | undefined;
   /** Called with the name of each step, and a function that sends it again. */
   onStep: (step: string, again: () => Promise<unknown>) => void = () => undefined;
 
@@ -58,6 +58,7 @@ export class TwoHosts {
     const parameters = { ...run.parameters, operation: "again" };
     this.onStep(step, () => this.serve(name, { ...run, parameters }, doing));
     const killAt = this.kill?.step === step ? this.kill.command : 0;
+    const onEnd = this.watch?.(step, box);
     const lines = await runIn(box, name, run, killAt).catch((error: unknown) => {
       if (killAt === 0) throw error;
       return [];
@@ -66,7 +67,7 @@ export class TwoHosts {
       this.off.add("hv1").add("hv2");
       throw new Error("the run was killed");
     }
-    this.commands.set(step, Number(fs.readFileSync(box.path("count"), "utf8")));
+    onEnd?.(Number(fs.readFileSync(box.path("count"), "utf8")));
     return lines.map((line) => box.movedBack(line));
   }
 }
