@@ -7,14 +7,12 @@ import {
   clusterSite,
   etcdMembers,
   foundings,
-  kubectl,
   programsOfGuests,
   useCluster,
   wipeData,
 } from "../cluster";
 import {
   STACK,
-  STACK_NAME,
   destroy,
   execute,
   expectNoChanges,
@@ -123,33 +121,4 @@ describe("a founded cluster that ends", () => {
     );
     expect(await on("c1", "ls -A /var/lib/k0s")).toBe("");
   });
-
-  soakTest("a cluster that another stack founded is refused, until its CA is stated", async () => {
-    // The cluster is given up, and somebody else founds one on the same machine.
-    const all = ["state", "delete", "--yes", "--target-dependents"];
-    await ok(pulumi(...all, await clusterUrn(), STACK));
-    await wipeData("c1");
-    await on("hv1", "rm -f /var/lib/pulumi-microvm/clusters/lab.json");
-    await on("c1", "mkdir -p /run/pulumi-microvm; echo lab >/run/pulumi-microvm/k0s-found");
-    await on("c1", "systemctl start k0s");
-    await awaitK0sStatus("c1");
-    const foreign = await until("its CA", 60, () => caFingerprint("c1").catch(() => undefined));
-    await site.set(ONE);
-    expect(await failingUp()).toContain(`set cluster.caFingerprint: ${foreign}`);
-    const other = foreign.replace(/^../, (byte) => (byte === "00" ? "FF" : "00"));
-    await site.set({ ...ONE, "cluster.caFingerprint": other });
-    const refusal = `c1 has data of a cluster with the CA ${foreign}, not ${other}`;
-    expect(await failingUp()).toContain(refusal);
-    await site.set({ ...ONE, "cluster.caFingerprint": foreign });
-    await up();
-    expect(await recordedCa()).toBe(foreign);
-    const owner = "get configmap pulumi-microvm -n kube-system -o jsonpath={.data.stack}";
-    expect(await kubectl("c1", owner)).toBe(STACK_NAME);
-    expect(await foundings("c1")).toBeGreaterThan(0);
-    await expectNoChanges();
-  });
 });
-
-async function clusterUrn(): Promise<string> {
-  return (await state()).get("K0sCluster cluster")?.urn ?? "";
-}

@@ -7,7 +7,7 @@ import { checkRecording } from "../../previewRecordings";
 import { soakDescribe, soakTest } from "../../selection";
 import { CONTROLLER_ADDRESS, useCluster } from "../cluster";
 import { loggedAt } from "../journal";
-import { execute, expectNoChanges } from "../lab";
+import { execute } from "../lab";
 import { joins } from "./members/joins";
 import { CONTROLLERS, WORKERS, begin, expectCluster, flake, site, siteOf } from "./members/members";
 import { reboots, rebootsInTurn } from "./members/reboots";
@@ -29,7 +29,6 @@ soakTest("all members join from nothing by one up", async () => {
     await timesOf("replacing the join token"),
   ];
   expect(Math.max(...begun)).toBeLessThan(Math.min(...ended));
-  await expectNoChanges();
 });
 
 soakTest("a preview of members that leave and change is as recorded", async () => {

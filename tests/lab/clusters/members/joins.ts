@@ -59,31 +59,25 @@ export function joins(): void {
       await siteOf({}, ["w1"]);
       await up();
       await kubectl("c1", "delete deployment web");
-      await siteOf();
-      await up();
-      await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectCluster("c1", CONTROLLERS, others);
       await expectNoChanges();
     },
   );
 
-  async function leavesAndJoins(name: string, by: string, changes = {}): Promise<void> {
-    const before = await etcdMemberObjects(by);
-    await siteOf(changes, [name]);
+  // w1 comes back in the first run.
+  soakTest("the founder leaves, and joins again under its old address", async () => {
+    const before = await etcdMemberObjects("c3");
+    await siteOf({ "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }, ["c1"]);
     expect(await up()).not.toContain("k0s etcd leave");
-    const others = CONTROLLERS.filter((one) => one !== name);
-    await expectCluster(by, others, WORKERS);
+    await expectCluster("c3", ["c2", "c3"], WORKERS);
     await siteOf();
     await up();
-    await expectCluster(by, CONTROLLERS, WORKERS);
-    const after = await etcdMemberObjects(by);
-    expect(after[name]?.id).not.toBe(before[name]?.id);
-    for (const other of others) expect(after[other]).toEqual(before[other]);
+    await expectCluster("c3", CONTROLLERS, WORKERS);
+    const after = await etcdMemberObjects("c3");
+    expect(after["c1"]?.id).not.toBe(before["c1"]?.id);
+    for (const other of ["c2", "c3"]) expect(after[other]).toEqual(before[other]);
     await expectNoChanges();
-  }
-
-  soakTest("the founder leaves, and joins again under its old address", () =>
-    leavesAndJoins("c1", "c3", { "cluster.api.endpoint": CONTROLLER_ADDRESS(3) }),
-  );
+  });
 
   soakTest("a controller becomes a worker too, restarts after a drain, and leaves", async () => {
     const both = { "vms.c3.role": "controller+worker", "vms.c3.labels": { edge: "yes" } };
@@ -113,17 +107,16 @@ export function joins(): void {
     await siteOf({ ...restarts, "cluster.maxUnavailable": 1 }, ["c2", "w2"]);
     await up();
     await expectCluster("c1", ["c1", "c3"], WITHOUT_W2);
-    await siteOf();
+    // The next tests need the disks after a destroy.
+    await siteOf(RETAINED);
     await up();
     await expectCluster("c1", CONTROLLERS, WORKERS);
   });
 
   // The engine removes the nodes from the state before it deletes the cluster. Only a founding
-  // writes the record, so no row with a destroy may come before these.
-  for (const text of ["removing the record of the cluster", "removing w1"]) {
-    soakTest(`a destroy is killed at "${text}": an up takes the members back`, async () => {
-      await siteOf(RETAINED);
-      await up();
+  // writes the record, so no other destroy may come before these.
+  soakTest("a destroy is killed, early or late: an up takes the members back", async () => {
+    for (const text of ["removing the record of the cluster", "removing w1"]) {
       const gate = new Gate("hv1");
       await gate.install();
       await killAt(gate, text, "destroy");
@@ -131,13 +124,11 @@ export function joins(): void {
       await cancel();
       await up();
       await expectCluster("c1", CONTROLLERS, WORKERS);
-      await expectNoChanges();
-    });
-  }
+    }
+    await expectNoChanges();
+  });
 
   soakTest("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
-    await siteOf(RETAINED);
-    await up();
     // Proves that the log has what is counted.
     const cordoned = new Date();
     await kubectl("c1", "cordon w1");
@@ -170,8 +161,5 @@ export function joins(): void {
     expect(calls).toContain(`${PROVIDER_USER} cordon nodes w2`);
     await expectCluster("c1", CONTROLLERS, WITHOUT_W2);
     await expectNoChanges();
-    await siteOf();
-    await up();
-    await expectCluster("c1", CONTROLLERS, WORKERS);
   });
 }

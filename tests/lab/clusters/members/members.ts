@@ -18,7 +18,7 @@ export function siteOf(changes: Record<string, unknown> = {}, without: string[] 
   return site.set({ ...clusterSite(SHAPE, { without }), ...base, ...changes });
 }
 
-/** Founds the cluster, unless an earlier test has. So a row can also run alone. */
+/** Founds the cluster, unless an earlier test has. So a group of tests can run alone. */
 export async function begin(): Promise<void> {
   if (ca !== "") return;
   await siteOf();

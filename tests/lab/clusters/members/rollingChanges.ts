@@ -14,16 +14,7 @@ async function cordonsDuring(work: () => Promise<unknown>): Promise<string[]> {
 
 export function rollingChanges(): void {
   beforeAll(begin);
-  soakTest("a package: live switches, and nobody is drained", async () => {
-    const boots = await Promise.all(MEMBERS.map(bootId));
-    flake.setPackages({ "lab-app": "2.0" });
-    expect(await cordonsDuring(up)).toEqual([]);
-    expect(await Promise.all(MEMBERS.map(bootId))).toEqual(boots);
-    await expectWhole();
-    await expectNoChanges();
-  });
-
-  soakTest("a member that the site stops is drained, and starts again", async () => {
+  soakTest("a member that the site stops is drained", async () => {
     await siteOf({ "vms.w2.running": false });
     // The provider's configuration says which members run.
     expect(Object.keys(await preview()).sort()).toEqual([
@@ -34,8 +25,15 @@ export function rollingChanges(): void {
     expect(cordons[0]).toBe(`${PROVIDER_USER} cordon nodes w2`);
     expect(await on("hv2", "systemctl is-active microvm@w2 || true")).toBe("inactive");
     await expectNoChanges();
+  });
+
+  soakTest("it starts again, and a package switches the others live without a drain", async () => {
+    const others = MEMBERS.filter((name) => name !== "w2");
+    const boots = await Promise.all(others.map(bootId));
+    flake.setPackages({ "lab-app": "2.0" });
     await siteOf();
-    await up();
+    expect(await cordonsDuring(up)).toEqual([]);
+    expect(await Promise.all(others.map(bootId))).toEqual(boots);
     await expectWhole();
     await expectNoChanges();
   });

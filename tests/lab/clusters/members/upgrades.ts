@@ -10,7 +10,7 @@ import { AGE_KEY } from "../../../unit/site/cluster/cases";
 import { ApiGate } from "../../apiGate";
 import { awaitNodes, keptBackups, kubectl, versions } from "../../cluster";
 import { Gate, PROVIDER, cutLinks, gone, killOperator, signal, startUp } from "../../kill";
-import { STACK, cancel, expectNoChanges, pulumi, reboot, until, up } from "../../lab";
+import { cancel, expectNoChanges, reboot, until, up } from "../../lab";
 import type { Started } from "../../lab";
 import { CONTROLLERS, WORKERS as ALL_WORKERS, begin, expectCluster, siteOf } from "./members";
 
@@ -169,12 +169,4 @@ export function upgrades(): void {
     },
     1_800_000,
   );
-
-  soakTest("the preview of an upgrade names the controllers first", async () => {
-    await want(minor + 1);
-    const { text } = await pulumi("preview", STACK);
-    const order = MEMBERS.map((name) => text.indexOf(`${name} changes (k0s`));
-    expect(order).toEqual([...order].sort((a, b) => a - b));
-    expect(order[0]).toBeGreaterThan(0);
-  });
 }

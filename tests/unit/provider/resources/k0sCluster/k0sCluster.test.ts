@@ -152,6 +152,10 @@ describe("data that is there already", () => {
     const site = wanted(1, 0, { caFingerprint: CA_FINGERPRINT });
     expect(() => refuse(site, unknown)).not.toThrow();
     expect(() => refuse(site, view([EMPTY]))).toThrow("no controller of production has data");
+    const other = CA_FINGERPRINT.replace(/^../, "00");
+    expect(() => refuse(wanted(1, 0, { caFingerprint: other }), unknown)).toThrow(
+      `kc1 has data of a cluster with the CA ${CA_FINGERPRINT}, not ${other}`,
+    );
   });
 
   test("that a backup will bring back: a preview passes before the VMs exist", () => {
