@@ -61,12 +61,11 @@ const PROCESSES: Tests = {
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
-/** The same beside labs. */
-const OTHERS: Tests = {
-  name: "others",
-  projects: [...QUICK.projects, ...PROCESSES.projects],
-  workers: 2,
-};
+/** QUICK with the slow files, and PROCESSES, as the soak runs them beside its labs. */
+const OTHERS: readonly Tests[] = [
+  { ...QUICK, name: "others", workers: 2, options: [memoryLimit(600)] },
+  { ...PROCESSES, workers: 1 },
+];
 
 /** They use programs that the lab builds. They often wait, so two run at once. */
 const PROGRAMS: Tests = { name: "programs", projects: ["kube", "nix", "ssh"], workers: 2 };
@@ -255,7 +254,7 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
         cleanUp: () => labCommand(["down"], ours),
       },
       { ...PROGRAMS, prepare: () => after(checks) },
-      ...(isSoak ? [OTHERS] : []),
+      ...(isSoak ? OTHERS : []),
     ];
     return await runTests(tests, { ...choice, env }, async () => {
       // The failure may have left something behind, and the other labs use processors.
