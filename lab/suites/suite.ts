@@ -61,7 +61,7 @@ const PROCESSES: Tests = {
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
-/** QUICK with the slow files, and PROCESSES, as the soak runs them beside its labs. */
+/** QUICK with the slow files, and PROCESSES, as the soak runs them beside the contract suites. */
 const OTHERS: readonly Tests[] = [
   { ...QUICK, name: "others", workers: 2, options: [memoryLimit(600)] },
   { ...PROCESSES, workers: 1 },
@@ -142,8 +142,13 @@ export async function testSoak(words: readonly string[]): Promise<number> {
     files: ["--passWithNoTests", ...shard, ...chosen],
   };
   const isFirst = paths.length === 0 && shard.every((word) => word.startsWith("--shard=1/"));
-  // The suite of k0s runs several API servers: too much beside the scenarios.
-  const checks = Promise.all(isFirst ? [verifyNixAndGo(true), allContracts()] : []).then(total);
+  // The record counts what passes in them.
+  const others = runTests(OTHERS, choice).then((ended) => ({ ...ended, passed: 0, skipped: 0 }));
+  // All end before the scenarios begin: a cluster that waits for a processor works all the time.
+  const checks = Promise.all([
+    others,
+    ...(isFirst ? [verifyNixAndGo(true), allContracts()] : []),
+  ]).then(total);
   const result = await inLabs(choice, checks);
   // Jest reports the rows that passed in an earlier run as skipped.
   const code = await summed(
@@ -222,7 +227,7 @@ const inTests = join(stateDirectory, "in-tests");
 /**
  * Runs the tests. Each worker has a separate lab. If the user has started a lab, it is used, and
  * gets its own site back afterwards. The other labs are created and removed. The tests start after
- * `checks`, which they would slow down. A soak run also has the tests without a lab.
+ * `checks`, which they would slow down.
  */
 async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
   const isSoak = choice.env["TEST_SOAK"] === "1";
@@ -254,7 +259,6 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
         cleanUp: () => labCommand(["down"], ours),
       },
       { ...PROGRAMS, prepare: () => after(checks) },
-      ...(isSoak ? OTHERS : []),
     ];
     return await runTests(tests, { ...choice, env }, async () => {
       // The failure may have left something behind, and the other labs use processors.
