@@ -234,6 +234,11 @@ async function openWatchedDisks(context: ReadContext, gaps: UnreadPart[]): Promi
   const disks = await openDisksWhereTheyAre(context, nodes);
   return {
     ...disks,
+    async listVolumes() {
+      const volumes = (await disks.listVolumes?.()) ?? NOT_NEEDED;
+      if (!volumes.isRead) gaps.push(volumes);
+      return volumes;
+    },
     async findPaths(vm, member, paths) {
       const found = await disks.findPaths(vm, member, paths);
       if (shouldAnswer(context, member) && paths.some((path) => !found.has(path))) {

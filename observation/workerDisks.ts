@@ -1,4 +1,5 @@
 /** Reads the disks of the workers through their guests, to find the data of local volumes. */
+import { takeReading } from "../base/reading";
 import { within } from "../base/wait";
 import type { WorkerDisks } from "../clients/apps/localData";
 import { ANSWER_SECONDS } from "../clients/host/guest";
@@ -14,9 +15,11 @@ export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"
     members: pool.cluster().config.members,
     nodes,
     closed: (host) => pool.closed(host),
-    // With a time limit of its own: slow workers can use up that of the first list.
-    listVolumes: () =>
-      listPersistentVolumes(pool.cluster().objects(within(context, ANSWER_SECONDS))),
+    listVolumes() {
+      // With a time limit of its own: slow workers can use up that of the first list.
+      const objects = pool.cluster().objects(within(context, ANSWER_SECONDS));
+      return takeReading("the PVCs", listPersistentVolumes(objects));
+    },
     async findPaths(name, { host, address }, paths): Promise<Map<string, boolean>> {
       try {
         const { k0s } = await contactGuest(context, { name, host, address });

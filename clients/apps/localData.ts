@@ -3,7 +3,7 @@
  * created again with an empty disk, its claims stay Bound to directories that do not exist.
  */
 import type { ClosedHostReason } from "../../base/configSchema";
-import { takeReading } from "../../base/reading";
+import type { Reading } from "../../base/reading";
 import { getOrCreate } from "../../contract/collections";
 import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
 import type { KubeLabels } from "../kube/objects";
@@ -43,7 +43,7 @@ export interface WorkerDisks {
   /** Path -> whether it exists in the guest. Omits what could not be read. */
   findPaths(vm: string, member: ClusterMember, paths: string[]): Promise<Map<string, boolean>>;
   /** The volumes as they are now. Absent if those that are judged did not come from the API. */
-  listVolumes?: (() => Promise<PersistentVolume[]>) | undefined;
+  listVolumes?: (() => Promise<Reading<PersistentVolume[]>>) | undefined;
 }
 
 export const UNKNOWN_VOLUME_DATA: VolumeData = { data: "unknown" };
@@ -65,7 +65,7 @@ export function localVolumeNode(
 
 /**
  * Asks each worker that has some of the volumes once. What they lack is then looked for on the
- * other members. The result omits other storage.
+ * other members. The result omits other storage, and volumes that are being erased.
  */
 export async function observeLocalData(
   volumes: readonly PersistentVolume[],
@@ -92,11 +92,12 @@ async function withoutErasedVolumes(
     .filter((volume) => seen.get(volume)?.loss?.cause === "directory missing")
     .filter((volume) => isVolumeBound(volume) && !hasRetainPolicy(volume));
   if (mayBeErased.length === 0 || listVolumes === undefined) return seen;
-  const now = await takeReading("the PVCs", listVolumes());
+  const now = await listVolumes();
   if (!now.isRead) return seen;
-  const stillBound = new Set(now.value.filter(isVolumeBound).map(({ metadata }) => metadata.uid));
+  const kept = now.value.filter((volume) => isVolumeBound(volume) || hasRetainPolicy(volume));
+  const keptUids = new Set(kept.map(({ metadata }) => metadata.uid));
   for (const volume of mayBeErased) {
-    if (!stillBound.has(volume.metadata.uid)) seen.delete(volume);
+    if (!keptUids.has(volume.metadata.uid)) seen.delete(volume);
   }
   return seen;
 }

@@ -118,6 +118,13 @@ test("a missing directory stays a loss if the volumes cannot be listed again", a
       if (path.startsWith(VOLUMES)) throw new Error("forbidden");
     };
   };
+  expect((await read({ atLogin })).faults).toEqual(["the PVCs", DATA, BACKUP]);
+});
+
+test("it also stays a loss if the volume is retained, and then released", async () => {
+  const released = localVolume("app0", "Released");
+  const spec = { ...released.spec, persistentVolumeReclaimPolicy: "Retain" };
+  const atLogin = (api: FakeApi) => api.set(VOLUMES, { items: [{ ...released, spec }] });
   expect((await read({ atLogin })).faults).toEqual([DATA, BACKUP]);
 });
 

@@ -1,4 +1,5 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
+import { asRead } from "../../../../base/reading";
 import { appsWith, statusOf } from "../../operations/status/statusOf";
 import { locateClaims } from "../../../../clients/apps/claims";
 import type { WorkerDisks } from "../../../../clients/apps/localData";
@@ -80,7 +81,7 @@ describe("the data of a local volume", () => {
   ])("with the policy %s and a PVC that is deleted meanwhile is %s", async (policy, expected) => {
     const one = local("third");
     const volumes = [{ ...one, spec: { ...one.spec, persistentVolumeReclaimPolicy: policy } }];
-    const later = { ...disk(false), listVolumes: () => Promise.resolve([]) };
+    const later = { ...disk(false), listVolumes: () => Promise.resolve(asRead([])) };
     expect(await claimsIn({ [VOLUMES]: volumes }, later)).toMatchObject([{ data: expected }]);
   });
 

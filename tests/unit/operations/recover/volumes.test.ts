@@ -1,4 +1,5 @@
 /** Which volumes a recovery looks after. */
+import { asRead } from "../../../../base/reading";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
 import { interimName } from "../../../../operations/backups/claims/interim";
@@ -54,7 +55,7 @@ test.each([
     members: MEMBERS,
     closed: () => undefined,
     findPaths: () => Promise.resolve(new Map([["/data", false]])),
-    listVolumes: () => Promise.resolve([]),
+    listVolumes: () => Promise.resolve(asRead([])),
   };
   const local = volume("data", { ...onNodes("kw1"), local: { path: "/data" } });
   expect(await survey([local], annotations, disks)).toMatchObject([{ data }]);
