@@ -1,4 +1,5 @@
 /** The results of checks and tests, and the closing lines that sum them up. */
+import { CANCELLED } from "./command";
 
 export interface Result {
   passed: number;
@@ -13,11 +14,12 @@ export interface Result {
   code: number;
 }
 
-/** The sums of runs. The exit code comes from the first run that failed. */
+/** The sums of runs. The exit code is that of a cancelled run, or of the first that failed. */
 export function total(results: readonly Result[]): Required<Result> {
   const sum = (of: "passed" | "failed" | "skipped"): number =>
     results.reduce((counted, result) => counted + (result[of] ?? 0), 0);
-  const code = results.find((result) => result.code !== 0)?.code ?? 0;
+  const codes = results.map((result) => result.code).filter((one) => one !== 0);
+  const code = codes.find((one) => CANCELLED.includes(one)) ?? codes[0] ?? 0;
   const repeated = results.flatMap((result) => result.repeated ?? []);
   const causes = results.flatMap((result) => result.causes ?? []);
   const sums = { passed: sum("passed"), failed: sum("failed"), skipped: sum("skipped") };

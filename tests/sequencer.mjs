@@ -68,7 +68,7 @@ export default class {
   sort(tests) {
     if (process.env["TEST_SOAK"] === "1") {
       const passed = passedEntries();
-      const open = tests.filter(({ path }) => !passed.has(entryOf(path)));
+      const open = tests.filter((file) => !passed.has(entryOf(file)));
       return ordered(open, LONGEST_IN_SOAK);
     }
     return ordered(tests, LONGEST);

@@ -9,15 +9,15 @@ function fullName({ name, parent }) {
 
 export default class extends TestEnvironment {
   #passed = passedEntries();
-  #path;
+  #file;
 
   constructor(config, context) {
     super(config, context);
-    this.#path = context.testPath;
+    this.#file = { path: context.testPath, context: { config: config.projectConfig } };
   }
 
   handleTestEvent({ name, test }) {
-    if (name === "test_start" && this.#passed.has(entryOf(this.#path, fullName(test)))) {
+    if (name === "test_start" && this.#passed.has(entryOf(this.#file, fullName(test)))) {
       test.mode = "skip";
     }
   }

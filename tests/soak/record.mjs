@@ -8,9 +8,10 @@ import { relative } from "node:path";
 /** Rows do not depend on other tests. `SELECTION` in tests/selection.ts marks their titles. */
 export const isRow = (title) => title.includes("(soak rows)");
 
-/** The name of a test file, or of one of its rows, in the record. */
-export function entryOf(path, title) {
-  const file = relative(process.cwd(), path);
+/** The name of a test file, or of one of its rows, in the record. Two projects can share a file. */
+export function entryOf({ path, context }, title) {
+  const project = context.config.displayName?.name ?? "";
+  const file = `${project} ${relative(process.cwd(), path)}`;
   return title === undefined ? file : `${file} ${JSON.stringify(title)}`;
 }
 

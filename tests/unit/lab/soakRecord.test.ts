@@ -21,8 +21,9 @@ const record = join(root, "record");
 afterAll(() => rmSync(root, { recursive: true }));
 
 /** Returns the tests that ran. */
-function soak(failing: string): string {
+function soak(failing: string, displayName = "first"): string {
   const config = {
+    displayName,
     testEnvironment: join(checkout, "tests/soak/environment.mjs"),
     reporters: [join(checkout, "tests/soak/reporter.mjs")],
     testSequencer: join(checkout, "tests/sequencer.mjs"),
@@ -44,6 +45,7 @@ test("a repeated run skips the rows that have passed, and then the whole file", 
   expect(soak("")).toBe("check b");
   expect(passedIn(record)).toBe(3);
   expect(soak("")).toBe("");
+  expect(soak("", "another project")).toBe("check a b");
 });
 
 describe("the seed of a run that was interrupted", () => {

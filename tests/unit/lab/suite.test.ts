@@ -7,7 +7,7 @@ import type { Result } from "../../../support/results";
 import { checkout } from "../../../lab/paths";
 import { passedIn } from "../../../lab/suites/soakRecord";
 import { contractCounts } from "../../../lab/suites/suite";
-import { summary } from "../../../support/results";
+import { summary, total } from "../../../support/results";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-suite-"));
 const report = join(directory, "report.json");
@@ -35,6 +35,11 @@ test("the closing lines name what ran twice, and count what was skipped", () => 
     expect.stringContaining("lab/hosts/cost.test.ts"),
     "3 passed, 0 failed, 4 skipped",
   ]);
+});
+
+test("a cancellation counts, also after a failure", () => {
+  const ended = [0, 1, 130].map((code) => ({ passed: 0, failed: 0, code }));
+  expect(total(ended).code).toBe(130);
 });
 
 test("the closing lines name what failed", () => {

@@ -124,8 +124,8 @@ export function joins(): void {
       await cancel();
       await up();
       await expectCluster("c1", CONTROLLERS, WORKERS);
+      await expectNoChanges();
     }
-    await expectNoChanges();
   });
 
   soakTest("a destroy drains and deletes nothing in the cluster, which comes back", async () => {
