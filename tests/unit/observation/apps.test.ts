@@ -11,7 +11,9 @@ import type { FakeApi } from "../clients/kube/fakeApi";
 
 jest.mock("../../../observation/workerDisks");
 
-const actual = jest.requireActual("../../../observation/workerDisks");
+const actual = jest.requireActual<{ openWorkerDisks: typeof openWorkerDisks }>(
+  "../../../observation/workerDisks",
+);
 
 const K8UP = "/apis/k8up.io/v1";
 
@@ -64,7 +66,7 @@ async function read(
     .mockImplementation((...given) => ({ ...actual.openWorkerDisks(...given), findPaths }));
   const cluster = {
     config: { members },
-    objects: jest.fn(() => objects),
+    objects: jest.fn<typeof objects, [{ deadline: number }]>(() => objects),
     observe: () => Promise.resolve({ nodes: NODES }),
   };
   const pool = { cluster: () => cluster, names: () => [], closed: () => undefined, config: {} };
