@@ -14,9 +14,12 @@ const NO_NETWORK = [
   /Could not resolve host|Failed to connect to|Network is unreachable/i,
 ];
 
+/** How versions of Nix begin the path of a file in a flake. */
+const SOURCE = "(?:/nix/store/[^/']+-source|«[^»]*»)?";
+
 /** How versions of Nix name a file that the snapshot of a repository lacks. */
 const NO_FILE = [
-  /error: .*'(?:\/nix\/store\/[^/']+-source|«[^»]*»)?(\/[^']+)'(?:: No such file| does not exist)/,
+  new RegExp(`error: .*'${SOURCE}(/[^']+)'(?:: No such file| does not exist)`),
   /error: Path '([^']+)' in the repository .* is not tracked by Git/,
 ];
 

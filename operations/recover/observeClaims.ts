@@ -1,7 +1,7 @@
 /** Observes the volumes, the disks and the backups of the claims. Changes nothing. */
 import { z } from "zod";
 import { listBackupSchedules } from "../../clients/k8up/objects";
-import { pvcTitle } from "../../clients/kube/volumes";
+import { isVolumeBound, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { isHelmRelease } from "../../gitops/releases/release";
 import type { TreeObject } from "../../gitops/tree/objects";
@@ -57,7 +57,7 @@ async function observeDisks(
   lostVms: readonly string[],
 ): Promise<Pick<ClaimFacts, "directories" | "unreadVms">> {
   const missed = surveyed.filter(({ data }) => data === "gone").map(({ name }) => name);
-  const released = all.filter(({ status }) => status.phase !== "Bound");
+  const released = all.filter((one) => !isVolumeBound(one));
   const inUse = all.filter((one) => !released.includes(one) && !missed.includes(one.metadata.name));
   const formerClaims = new Map(
     released.map(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)]),

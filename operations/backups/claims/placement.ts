@@ -7,6 +7,7 @@ import { isConditionTrue, statusConditions } from "../../../clients/kube/objectC
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
 import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
+  isVolumeBound,
   allowsNode,
   listPersistentVolumes,
   pvcTitle,
@@ -105,7 +106,7 @@ export async function placeRestoringPod(
     listWorkingNodes(objects),
   ]);
   const titles = app.claims.map((name) => pvcTitle({ ...claim, name }));
-  const bound = volumes.filter(({ status }) => status.phase === "Bound");
+  const bound = volumes.filter(isVolumeBound);
   const own = bound.find(({ spec }) => pvcTitle(spec.claimRef) === pvcTitle(claim));
   const related: PersistentVolume[] = [
     ...volumes.filter(({ metadata }) => metadata.name === begun),

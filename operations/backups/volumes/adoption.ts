@@ -12,6 +12,7 @@ import { ifNotFound } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import {
+  isVolumeBound,
   isProvisionedName,
   FORMER_RECLAIM_LABEL,
   PV_API,
@@ -72,7 +73,7 @@ export async function findAdoption(
     return { ...directory, claim: wanted ?? lost?.metadata ?? refuseWithoutClaim(name) };
   }
   if (wanted) for (const one of named) requireSameClaim(one, wanted);
-  const volume = named.find(({ status }) => named.length === 1 || status.phase === "Bound");
+  const volume = named.find((one) => named.length === 1 || isVolumeBound(one));
   const vm = volume && (await observeVolumeData(context, volume)).foundOn;
   if (volume?.spec.local === undefined || vm === undefined) return undefined;
   return {
