@@ -136,16 +136,12 @@ async function end(
   return EXIT.done;
 }
 
-/** Loads the reader of backups only for a plan that takes VMs over, or founds a cluster. */
+/** Loads the reader of backups only for a plan that founds a cluster. */
 export async function checkPlanAgainstBackups(
   terminal: Terminal,
   flags: StackFlags,
-  { cluster, takenOverVms }: PreviewModel,
+  { cluster }: PreviewModel,
 ): Promise<void> {
-  if (takenOverVms !== undefined) {
-    const { refuseAbandonedTakeover } = await import("../namesakes/takeover.js");
-    await refuseAbandonedTakeover(terminal, flags);
-  }
   if (!cluster?.steps.some(({ action }) => action === "found")) return;
   const { warnOfBackupsBeforeFounding } = await import("../backups/cluster/beforeFounding.js");
   await warnOfBackupsBeforeFounding(terminal, flags);
