@@ -14,6 +14,7 @@ import { listSilentNodes } from "../../../clients/kube/imagePulls";
 import { whyWorkloadNotReady } from "../../../clients/readiness/workloads";
 import { capList, shortList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
+import { inheritedLockHolder } from "../../rollout/lockHolder";
 
 const MOST = 10;
 /** Rook may have deleted their data with them. */
@@ -82,6 +83,7 @@ export function unreadyWorkloads(workloads: readonly KubeObject[], down = 0): Un
 /**
  * Warns of unready workloads, with the causes from pods, claims and events. Does not wait. While a
  * node is down, it names that node instead: `remedy` would undo a change, or replace a claim.
+ * A recovery gets no warning: it has deleted the lost nodes, and its ending judges each workload.
  */
 export async function warnOfUnready(
   context: Context,
@@ -89,7 +91,8 @@ export async function warnOfUnready(
   unready: readonly Unmet[],
   remedy: string,
 ): Promise<void> {
-  if (unready.length === 0) return;
+  const isInRecovery = inheritedLockHolder() !== "";
+  if (unready.length === 0 || isInRecovery) return;
   const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
   const down = await workersDown(context);
   if (down.length > 0) {

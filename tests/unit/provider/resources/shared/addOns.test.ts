@@ -1,4 +1,5 @@
 /** The warning about an add-on whose pods are not ready. */
+import { LOCK_HOLDER_ENV } from "../../../../../contract/recovery";
 import { warnOfUnready } from "../../../../../provider/resources/shared/addOns";
 
 const node = (name: string, status: string) => ({
@@ -33,4 +34,9 @@ test("a host that the run leaves out gives all add-ons one warning, without advi
   expect(await warningWith("Unknown", true, "in maintenance")).toEqual([
     "pods of add-ons are not ready without kw2 on hv2",
   ]);
+});
+
+test("a recovery, in which no lost node is left to blame, advises no change", async () => {
+  const env = jest.replaceProperty(process, "env", { [LOCK_HOLDER_ENV]: "recover" });
+  expect(await warningWith("True").finally(() => env.restore())).toEqual([]);
 });
