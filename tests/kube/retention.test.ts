@@ -528,9 +528,9 @@ test("without the key volumes stay, until the guide's command resets the bound o
 });
 
 describe("a directory", () => {
-  function adopt(claim: PvcName, volume: string, node: string) {
+  function adopt(claim: PvcName, volume: string, node: string, more = {}) {
     const adoption = { claim, volume, node, path: storage.directoryOf(volume) };
-    const dialog = { confirm: () => Promise.resolve(), status: () => undefined };
+    const dialog = { confirm: () => Promise.resolve(), status: () => undefined, ...more };
     return adoptVolumeDirectory(cluster.access, contextOf(), adoption, dialog);
   }
   beforeAll(() => storage.addNode("attic"));
@@ -544,6 +544,17 @@ describe("a directory", () => {
     await adopt(claim, volume, "attic");
     expect(await adopt(claim, volume, "attic")).toMatchObject({ replaced: [empty] });
     expect([await storage.read(claim), await policyOf(empty)]).toEqual(["only copy", "Retain"]);
+  });
+
+  test("replaces a volume on a dead host, which does not count as kept", async () => {
+    const claim = inShop("salvaged");
+    const volume = await released(claim, "last writes");
+    await storage.sh(`kubectl delete pv ${volume}`);
+    const dead = await made(claim, "");
+    const isDataGone: ReattachRequest["isDataGone"] = ({ metadata }) =>
+      Promise.resolve(metadata.name === dead);
+    expect(await adopt(claim, volume, "attic", { isDataGone })).toMatchObject({ replaced: [] });
+    expect(await policyOf(dead)).toBe("Retain");
   });
 
   test("on a worker with a new name keeps its files and the name of its volume", async () => {

@@ -94,7 +94,7 @@ export async function adoptVolumeDirectory(
   api: KubeRequestSender,
   limits: Limits,
   adoption: Adoption,
-  dialog: Pick<ReattachRequest, "confirm" | "status">,
+  dialog: Pick<ReattachRequest, "confirm" | "status" | "isDataGone">,
 ): Promise<ReattachResult> {
   const objects = new KubeRestClient(api, limits);
   const { volume: name, node } = adoption;
@@ -117,12 +117,7 @@ export async function adoptVolumeDirectory(
       if (made) await removeVolumeObject(objects, made);
       throw error;
     });
-  return reattachVolume(api, limits, {
-    name,
-    claim: adoption.claim,
-    confirm,
-    status: dialog.status,
-  });
+  return reattachVolume(api, limits, { ...dialog, name, claim: adoption.claim, confirm });
 }
 
 async function requireClaimAndNode(objects: KubeRestClient, adoption: Adoption): Promise<KubePvc> {

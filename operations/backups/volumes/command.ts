@@ -76,7 +76,7 @@ function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boo
   );
   const first = isDeleted
     ? `The PVC ${claim} is being deleted. Its volume is retained now, and gets a new PVC.`
-    : `The PVC ${claim} has another volume now, which is kept.`;
+    : `The PVC ${claim} has another volume now, which is not erased.`;
   return [`${first} These pods restart:`, ...lines].join("\n");
 }
 

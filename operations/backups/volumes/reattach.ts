@@ -105,7 +105,7 @@ export interface ReattachResult {
   claim: string;
   /** False: there is no such claim, and the volume is reserved for the next one. */
   isBound: boolean;
-  /** The volumes that the claim had in between. They are retained. */
+  /** The volumes that the claim had in between, except those whose data is gone. */
   replaced: string[];
   /** The other claims of its pods that were being deleted. Their volumes are retained. */
   siblings: DeletedClaim[];
@@ -218,11 +218,20 @@ class Reattachment {
       size: volume.spec.capacity.storage,
       claim: pvcTitle(this.claimName),
       isBound: claim !== undefined,
-      replaced: others
-        .filter(({ metadata }) => metadata.annotations[REPLACED_BY] === name)
-        .map(({ metadata }) => metadata.name),
+      replaced: await this.listKeptVolumes(others),
       siblings: this.siblings,
     };
+  }
+
+  /** The object of a volume stays after the loss of its host, but it keeps no data. */
+  private async listKeptVolumes(others: readonly PersistentVolume[]): Promise<string[]> {
+    const kept: string[] = [];
+    for (const volume of others) {
+      const { name, annotations } = volume.metadata;
+      if (annotations[REPLACED_BY] !== this.name) continue;
+      if (!(await this.request.isDataGone?.(volume))) kept.push(name);
+    }
+    return kept;
   }
 
   /** Reads the volume first. If it is bound after that, a patch with its version fails. */
