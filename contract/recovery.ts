@@ -42,6 +42,8 @@ export const recoveryRecord = z.object({
   isClusterReplaced: z.boolean(),
   /** The VMs that have lost their disks. */
   lostVms: z.array(z.string()),
+  /** The cluster has kept a Ceph whose OSDs or monitors were all on those VMs. */
+  isCephLost: z.boolean().optional(),
   claims: z.array(claimRecovery),
 });
 export type RecoveryRecord = z.infer<typeof recoveryRecord>;

@@ -25,6 +25,8 @@ export interface OpenRecovery {
 export interface FoundDirectory extends VolumeDirectory {
   /** The former claim of its volume, if the cluster knows that as released. */
   releasedFrom?: string | undefined;
+  /** An interrupted restore has filled it for that claim, and a repeated one attaches it. */
+  isFilledByRestore?: boolean;
 }
 
 /** A claim is named NAMESPACE/NAME. */
@@ -38,6 +40,8 @@ export interface ClaimFacts {
   unreadVms: readonly string[];
   /** The claims that the GitOps tree states. */
   stated: readonly string[];
+  /** Flux deletes from a replaced cluster what has left the tree. Only for texts. */
+  hasTree?: boolean;
   /** The HelmReleases of the tree, each with its target namespace. Only for texts. */
   releases?: readonly { namespace: string; name: string }[];
   /** The name of the former directory of our Gitea, which `up` fills anew. Only for texts. */
@@ -60,7 +64,8 @@ export type ClaimDoubt =
   | "no complete backup"
   | "renamed"
   | "worker left"
-  | "Ceph lost";
+  | "Ceph lost"
+  | "Ceph down";
 
 export type ClaimFate =
   | ClaimRecovery
@@ -81,6 +86,10 @@ export interface OtherClaimData {
 }
 
 export type PlannedClaim = ClaimFate & { other: OtherClaimData };
+
+/** Whether the cluster knows all that has happened to its claims. */
+export const isClusterCurrent = ({ cluster, recovery }: ClaimFacts): boolean =>
+  cluster.state === "running" && recovery?.isClusterReplaced !== true;
 
 export const isClaimStep = (one: ClaimFate): one is ClaimRecovery =>
   ["restore", "empty", "adopt"].includes(one.action);

@@ -13,7 +13,7 @@
 import { DAY_MS } from "../../base/wait";
 import type { ClaimSnapshot } from "../../clients/backups/receipts";
 import type { ClaimRecovery } from "../../contract/recovery";
-import { isClaimStep } from "./claimFacts";
+import { isClaimStep, isClusterCurrent } from "./claimFacts";
 import type {
   ClaimDoubt,
   ClaimFacts,
@@ -81,10 +81,6 @@ export function listUntiedDirectories(facts: ClaimFacts): FoundDirectory[] {
   ]);
   return directories.filter((one) => !one.isEmpty && !one.releasedFrom && !tied.has(one.volume));
 }
-
-/** Whether the cluster knows all that has happened to its claims. */
-const isClusterCurrent = ({ cluster, recovery }: ClaimFacts): boolean =>
-  cluster.state === "running" && recovery?.isClusterReplaced !== true;
 
 function listClaimsToPlan(facts: ClaimFacts): string[] {
   const { volumes, recovery, stated, snapshots } = facts;
@@ -248,6 +244,7 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
   const mayBeOwn = ["empty", "undecided"].includes(fate.action) ? untied : [];
   const found = facts.directories
     .filter((each) => !each.isEmpty && (isOwn(each) || mayBeOwn.includes(each)))
+    .filter((each) => !(each.isFilledByRestore && fate.action === "restore"))
     .map((each) => ({ volume: each.volume, vm: each.vm, isOwn: isOwn(each) }));
   // A step releases the volume that the claim has.
   if (bound !== undefined && bound.data !== "gone" && !bound.isBeingAttached && isClaimStep(fate)) {

@@ -9,6 +9,7 @@ import type { VolumeDirectory } from "../../clients/apps/directories";
 import { formatSnapshotTime } from "../../clients/backups/history";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
+import { isClusterCurrent } from "./claimFacts";
 import type { ClaimDoubt, ClaimFacts, PlannedClaim } from "./claimFacts";
 
 const DOUBTS: Record<ClaimDoubt, string> = {
@@ -22,7 +23,12 @@ const DOUBTS: Record<ClaimDoubt, string> = {
   renamed: "its volume is known under the name of another PVC",
   "worker left": "its worker has left the site, and may still have its data",
   "Ceph lost": "Ceph must be repaired first",
+  "Ceph down": "Ceph has lost its quorum or a pool, and must be repaired first",
 };
+
+const RESTORE_CEPH_QUORUM =
+  "If Ceph has lost only its quorum, one monitor is enough to get its PVCs back: " +
+  "https://rook.io/docs/rook/latest/Troubleshooting/disaster-recovery/";
 
 const IF_STILL_USED = "if an app still has it";
 
@@ -35,9 +41,7 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
     }
     case "empty":
     case "new":
-      return mayBeOnWorker(planned, facts)
-        ? "has no backup, and gets a new volume; a worker may have data of it"
-        : "has no backup, and starts empty";
+      return describeEmptyClaim(planned, facts);
     case "adopt":
       return isCertain(planned, facts)
         ? `stays as it is, on ${planned.node}`
@@ -53,16 +57,32 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
   }
 }
 
+function describeEmptyClaim(planned: PlannedClaim, facts: ClaimFacts): string {
+  const fate = mayBeOnWorker(planned, facts)
+    ? "gets a new volume; a worker may have data of it"
+    : "starts empty";
+  return isCertain(planned, facts)
+    ? `has no backup, and ${fate}`
+    : `has no backup; ${IF_STILL_USED}, it ${fate}`;
+}
+
 /** Without the cluster, no directory is tied to a PVC, so each may be of this one. */
 const mayBeOnWorker = ({ other }: PlannedClaim, facts: ClaimFacts): boolean =>
   other.directories.length + facts.unreadVms.length > 0 ||
   (facts.cluster.state === "not read" && facts.directories.some(({ isEmpty }) => !isEmpty));
 
-/** Backups alone can tell of a PVC that a commit has deleted. A chart's PVCs are not known. */
-const isCertain = ({ claim }: PlannedClaim, facts: ClaimFacts): boolean =>
-  facts.stated.includes(claim) ||
-  facts.volumes.some((one) => one.claim === claim) ||
-  (facts.releases ?? []).some(({ namespace }) => claim.startsWith(`${namespace}/`));
+/**
+ * Whether the PVC will exist. Its backups, and those of the cluster, can tell of one that a commit
+ * has deleted since. A chart's PVCs are not known, but usually have the name of their release.
+ */
+function isCertain({ claim }: PlannedClaim, facts: ClaimFacts): boolean {
+  const { stated, volumes, hasTree, releases = [] } = facts;
+  if (stated.includes(claim)) return true;
+  const mayBePruned = hasTree === true && !isClusterCurrent(facts);
+  if (!mayBePruned && volumes.some((one) => one.claim === claim)) return true;
+  const [namespace, name = ""] = claim.split("/");
+  return releases.some((release) => release.namespace === namespace && name.includes(release.name));
+}
 
 /** The directories with files that no PVC gets, and that the cluster does not list as released. */
 function listStrayDirectories(
@@ -204,6 +224,9 @@ export function describeUnusedData(claims: readonly PlannedClaim[], facts: Claim
       strays.flatMap((one) => describeStrayDirectory(one, claims, facts)),
     ),
   ];
+  if (claims.some((one) => one.action === "undecided" && one.doubt === "Ceph down")) {
+    lines.push(RESTORE_CEPH_QUORUM);
+  }
   if (facts.unreadVms.length > 0) {
     lines.push(`The disks of ${list(facts.unreadVms)} were not read, and may have further data.`);
   }

@@ -1,7 +1,9 @@
 /** Observes the volumes, the disks and the backups of the claims. Changes nothing. */
 import { z } from "zod";
+import type { VolumeDirectory } from "../../clients/apps/directories";
 import { isVolumeBound, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { RESTORING_CLAIM } from "../../contract/claimBackups";
 import { isHelmRelease } from "../../gitops/releases/release";
 import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
@@ -10,7 +12,7 @@ import { listClaimBackups } from "../backups/cluster/search";
 import type { BackupSearch, ClaimBackupsInBucket } from "../backups/cluster/search";
 import { giteaClaimInSite } from "../../site/gitops/giteaClaim";
 import { findGiteaDirectory } from "../stack/giteaClaim";
-import type { ClaimFacts } from "./claimFacts";
+import type { ClaimFacts, FoundDirectory } from "./claimFacts";
 import type { SurveyedVolume } from "./cluster/volumes";
 
 /** The volumes that the recovered cluster will have. */
@@ -47,6 +49,7 @@ export async function observeClaimFacts(
     ...disks,
     giteaDirectory: findGiteaDirectory(search.model, disks.directories)?.volume,
     stated: await listStatedClaims(objects),
+    hasTree: search.model.gitOps?.tree !== undefined,
     releases: await listReleases(objects),
   };
 }
@@ -75,14 +78,22 @@ async function observeDisks(
   const missed = surveyed.filter(({ data }) => data === "gone").map(({ name }) => name);
   const released = all.filter((one) => !isVolumeBound(one));
   const inUse = all.filter((one) => !released.includes(one) && !missed.includes(one.metadata.name));
-  const formerClaims = new Map(
-    released.map(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)]),
-  );
   const { directories, unread } = await searchMemberDisks(context, inUse, "whole");
   return {
-    directories: directories.map((one) => ({ ...one, releasedFrom: formerClaims.get(one.volume) })),
+    directories: directories.map((one) => withReleasedVolume(one, released)),
     unreadVms: unread.map(({ vm }) => vm).filter((vm) => !lostVms.includes(vm)),
   };
+}
+
+function withReleasedVolume(
+  directory: VolumeDirectory,
+  released: readonly PersistentVolume[],
+): FoundDirectory {
+  const volume = released.find(({ metadata }) => metadata.name === directory.volume);
+  if (volume === undefined) return directory;
+  const releasedFrom = pvcTitle(volume.spec.claimRef);
+  const isFilledByRestore = volume.metadata.annotations[RESTORING_CLAIM] === releasedFrom;
+  return { ...directory, releasedFrom, isFilledByRestore };
 }
 
 const helmRelease = z.object({

@@ -1,5 +1,7 @@
 /** Finds out whether Ceph has survived, by the disks of the workers. It needs no API. */
+import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { isWorker } from "../../../contract/names";
+import type { RecoveryRecord } from "../../../contract/recovery";
 import { openWorkerDisks } from "../../../observation/workerDisks";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { SiteModel } from "../../../site/model";
@@ -8,6 +10,23 @@ import type { SiteModel } from "../../../site/model";
 const ROOK = "/var/lib/rook";
 /** Rook names its monitors by letters, and takes the next one when it replaces a monitor. */
 const MONITORS = Array.from("abcdefghijklmnopqrstuvwxyz", (letter) => `${ROOK}/mon-${letter}`);
+
+export const isOnCeph = ({ spec }: PersistentVolume): boolean =>
+  spec.csi?.driver.endsWith(".csi.ceph.com") === true;
+
+/**
+ * Whether an interrupted recovery has found Ceph lost. Once the VMs are back, no disk shows that.
+ * A volume that Ceph has made since then proves that it was repaired. Pure.
+ */
+export function isCephStillLost(
+  record: RecoveryRecord | undefined,
+  volumes: readonly PersistentVolume[],
+): boolean {
+  if (record?.isCephLost !== true) return false;
+  const isNew = ({ metadata }: PersistentVolume): boolean =>
+    Date.parse(metadata.creationTimestamp) >= Date.parse(record.since);
+  return !volumes.filter(isOnCeph).some(isNew);
+}
 
 /** Whether all OSDs or all monitors were on the VMs that have `lost` their disks. */
 export async function hasLostCeph(

@@ -68,7 +68,8 @@ async function beginStep(
       return undefined;
     }
     await startClaimEmpty(work, name, volume);
-    work.onDone(step.claim, "starts empty");
+    const exists = (await getPvc(work.objects, name)) !== undefined;
+    work.onDone(step.claim, exists ? "starts empty" : "gets no volume: no app has made that PVC");
     return undefined;
   }
   const reason = await findReasonNotToRestore(work, step, since);

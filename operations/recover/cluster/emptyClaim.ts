@@ -21,7 +21,10 @@ import { keepSiblingClaims } from "../../backups/volumes/siblings";
 
 const STEP_SECONDS = 600;
 
-/** Makes the claim again without its lost volume, which is retained. Helm would not do that. */
+/**
+ * Makes the claim again without its lost volume, which is retained. Helm would not do that. A claim
+ * that Flux has deleted stays deleted.
+ */
 export async function startClaimEmpty(
   work: ClaimWork,
   name: PvcName,

@@ -15,6 +15,7 @@ import { openWorkerDisks } from "../../../observation/workerDisks";
 import { isVolumeDataGone } from "../../../observation/apps";
 import { selectInterimVolumes } from "../../backups/claims/interim";
 import { isVolumeReattaching } from "../../stack/releasedVolumes";
+import { isOnCeph } from "./ceph";
 
 export interface SurveyedVolume {
   name: string;
@@ -25,7 +26,7 @@ export interface SurveyedVolume {
   /** `gone`: its own node does not have it. */
   data: VolumeData["data"];
   /** Why only the user can replace the lost data. */
-  doubt?: "Ceph lost" | "worker left" | undefined;
+  doubt?: "Ceph lost" | "Ceph down" | "worker left" | undefined;
   /** When it became the claim's volume, or was last accepted, in milliseconds since the epoch. */
   since: number;
   /** A restore or the user has chosen its data. */
@@ -68,9 +69,10 @@ export async function surveyVolumes(
     volume: PersistentVolume,
     node = "",
   ): Promise<Pick<SurveyedVolume, "data" | "doubt">> => {
-    if (volume.spec.csi?.driver.endsWith(".csi.ceph.com")) {
-      const isGone = lost.isCephLost || (asksCeph && (await isVolumeDataGone(context, volume)));
-      return isGone ? { data: "gone", doubt: "Ceph lost" } : { data: "unknown" };
+    if (isOnCeph(volume)) {
+      if (lost.isCephLost) return { data: "gone", doubt: "Ceph lost" };
+      const isDown = asksCeph && (await isVolumeDataGone(context, volume));
+      return isDown ? { data: "gone", doubt: "Ceph down" } : { data: "unknown" };
     }
     if (lostNodes.includes(node)) return { data: "gone" };
     const { data = "unknown", loss } = seen.get(volume) ?? {};

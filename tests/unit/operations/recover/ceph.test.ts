@@ -1,6 +1,7 @@
 /** Whether Ceph has survived the loss of kw1. */
+import { recoveryRecord } from "../../../../contract/recovery";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
-import { hasLostCeph } from "../../../../operations/recover/cluster/ceph";
+import { hasLostCeph, isCephStillLost } from "../../../../operations/recover/cluster/ceph";
 import { MEMBERS } from "../../clients/apps/objects";
 
 jest.mock("../../../../observation/workerDisks");
@@ -20,4 +21,30 @@ test.each<[string, string[], Record<string, string[]>, boolean]>([
   jest.mocked(openWorkerDisks).mockReturnValue({ members: MEMBERS, findPaths });
   const vms = withOsds.map((name) => ({ name, volumes: [{ fsType: "none" }] }));
   expect(await hasLostCeph({}, { gitOps, vms }, ["kw1"])).toBe(isLost);
+});
+
+describe("a repeated recovery, whose VMs are back", () => {
+  const stored = (more: object) =>
+    recoveryRecord.parse({
+      version: 1,
+      since: "2027-01-02T00:00:00Z",
+      isClusterReplaced: true,
+      lostVms: ["kw1"],
+      claims: [],
+      ...more,
+    });
+  const madeOn = (day: number, driver = "rook-ceph.rbd.csi.ceph.com") => ({
+    metadata: { creationTimestamp: `2027-01-0${day}T00:00:00Z` },
+    spec: { csi: { driver } },
+  });
+
+  test("knows that Ceph is lost, until Ceph has made a volume", () => {
+    const record = stored({ isCephLost: true });
+    expect(isCephStillLost(record, [madeOn(1), madeOn(3, "nfs.csi.k8s.io")])).toBe(true);
+    expect(isCephStillLost(record, [madeOn(1), madeOn(3)])).toBe(false);
+  });
+
+  test("opens the record of an earlier release", () => {
+    expect(isCephStillLost(stored({}), [madeOn(1)])).toBe(false);
+  });
 });

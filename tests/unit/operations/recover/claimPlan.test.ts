@@ -308,3 +308,29 @@ test("a stopped worker that may have a claim's directory is refused", () => {
   const survey = { members: [{ name: "kw1", host: "hv1" }] };
   expect(() => refuseUnreadWorkers(survey, facts, planClaimsForRecovery(facts))).toThrow("kw1 may");
 });
+
+describe("a claim that the cluster has, and the tree does not state", () => {
+  const unstated = { stated: [], hasTree: true, ...NO_BACKUPS };
+  const MAYBE_EMPTY = "has no backup; if an app still has it, it starts empty";
+  const EMPTY = "has no backup, and starts empty";
+
+  test.each<[string, Partial<ClaimFacts>, string]>([
+    ["in a restored cluster", {}, MAYBE_EMPTY],
+    ["beside another release", { releases: [{ namespace: "shop", name: "web" }] }, MAYBE_EMPTY],
+    [
+      "in a repeated run, after Flux has deleted it",
+      { ...open("continued", { claim, action: "empty", lostVolume: "pvc-1" }), volumes: [] },
+      MAYBE_EMPTY,
+    ],
+    [
+      "with backups",
+      backups(backup(2, 1)),
+      "if an app still has it, it gets the backup of 2027-01-02 00:00 UTC",
+    ],
+    ["of a release", { releases: [{ namespace: "shop", name: "db" }] }, EMPTY],
+    ["in a cluster that has run all the time", { cluster: { state: "running" } }, EMPTY],
+    ["in a site without a tree", { hasTree: false }, EMPTY],
+  ])("%s", (_, facts, expected) => {
+    expect(textOf({ ...unstated, ...facts })).toBe(expected);
+  });
+});

@@ -1,18 +1,27 @@
 /** Which volumes a recovery looks after. */
 import { asRead } from "../../../../base/reading";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
+import { isVolumeDataGone } from "../../../../observation/apps";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
 import { interimName } from "../../../../operations/backups/claims/interim";
+import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
+import { describeUnusedData } from "../../../../operations/recover/claimText";
 import { surveyVolumes } from "../../../../operations/recover/cluster/volumes";
 import { MEMBERS, VOLUMES, clusterWith, onNodes, volume } from "../../clients/apps/objects";
 
+jest.mock("../../../../observation/apps");
 jest.mock("../../../../observation/workerDisks");
 
 const INTERIM = interimName({ namespace: "shop", name: "data" }).name;
 const MARK = { "pulumi-microvm/restoring": "shop/data" };
 
 /** `annotations`: of each PVC. Undefined: no API answers, and the volumes are a backup's. */
-async function survey(volumes: { spec: object }[], annotations?: object, disks = {}) {
+async function survey(
+  volumes: { spec: object }[],
+  annotations?: object,
+  disks = {},
+  isCephLost = false,
+) {
   const { api, objects } = clusterWith({ [VOLUMES]: volumes });
   for (const name of [INTERIM, "restore-1798980000"]) {
     const claim = { metadata: { namespace: "shop", name, annotations }, spec: {} };
@@ -21,8 +30,10 @@ async function survey(volumes: { spec: object }[], annotations?: object, disks =
   const nodes = new Map();
   jest.mocked(openWorkerDisks).mockReturnValue({ nodes, members: {}, ...disks });
   const cluster = { objects: () => objects, observe: () => Promise.resolve({ nodes }) };
-  const context = { pool: { cluster: () => cluster, names: () => [] } };
-  const lost = { vms: [], isCephLost: false, hasApi: annotations !== undefined };
+  const context = {
+    pool: { cluster: () => cluster, names: () => ["hv2"], closed: () => "forgotten" },
+  };
+  const lost = { vms: [], isCephLost, hasApi: annotations !== undefined };
   return surveyVolumes(context, await listPersistentVolumes(objects), lost);
 }
 
@@ -59,4 +70,24 @@ test.each([
   };
   const local = volume("data", { ...onNodes("kw1"), local: { path: "/data" } });
   expect(await survey([local], annotations, disks)).toMatchObject([{ data }]);
+});
+
+test.each([
+  ["a minority of its monitors", false, true],
+  ["no monitor", true, false],
+])("the plan for a PVC on Ceph with %s", async (_, isCephLost, offersQuorum) => {
+  jest.mocked(isVolumeDataGone).mockResolvedValue(true);
+  const onCeph = volume("data", { csi: { driver: "rook-ceph.rbd.csi.ceph.com" } });
+  const facts = {
+    cluster: { state: "running" },
+    volumes: await survey([onCeph], {}, {}, isCephLost),
+    directories: [],
+    unreadVms: [],
+    stated: [],
+    snapshots: new Map(),
+  };
+  const claims = planClaimsForRecovery(facts);
+  expect(claims).toMatchObject([{ action: "undecided" }]);
+  const text = describeUnusedData(claims, facts).join("\n");
+  expect(text.includes("one monitor is enough")).toBe(offersQuorum);
 });
