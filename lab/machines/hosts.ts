@@ -25,6 +25,7 @@ const INOTIFY_INSTANCES = 4096;
 
 /** The provider's scripts that units of the host run. */
 const UNIT_SCRIPTS = {
+  autostart: assembleScript("autostart"),
   "boot-trial": assembleScript("boot-trial"),
   "memory-at-start": assembleScript("memory-at-start"),
   "await-stop": assembleScript("await-stop"),

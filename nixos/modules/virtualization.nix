@@ -26,6 +26,7 @@ let
   memoryAtStart = scriptOf "memory-at-start";
   awaitStop = scriptOf "await-stop";
   bootTrial = scriptOf "boot-trial";
+  autostart = scriptOf "autostart";
 in
 {
   imports = [ ./image-cache.nix ];
@@ -118,18 +119,8 @@ in
         serviceConfig = {
           Type = "oneshot";
           RemainAfterExit = true;
+          ExecStart = "/bin/sh ${autostart}";
         };
-        script = ''
-          for file in ${records}/*; do
-            [ -f "$file" ] || continue
-            name=''${file##*/}
-            case $name in
-              [!a-z]* | *[!a-z0-9-]*) echo "ignored, not a VM name: $name" >&2 ;;
-              # Does not wait: one VM that hangs must not delay the others.
-              *) systemctl start --no-block "microvm@$name.service" ;;
-            esac
-          done
-        '';
       };
     }
 

@@ -16,6 +16,7 @@ import type { ServiceStatus } from "./findings/services";
 /** The observations that only the findings show. */
 type Judged =
   | "returnedHosts"
+  | "heldBackVms"
   | "pendingHostEdits"
   | "isInRecovery"
   | "reports"

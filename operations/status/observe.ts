@@ -4,6 +4,7 @@ import { knownValue } from "../../base/reading";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../observation/data";
+import { listHeldBackVms } from "../../observation/heldBackVms";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
 import { giteaClaimInState } from "../stack/giteaClaim";
@@ -36,9 +37,10 @@ async function readStack(
   state: StackState,
   flags: StackFlags,
 ): Promise<ObservedStack> {
-  const [found, returnedHosts] = await Promise.all([
+  const [found, returnedHosts, heldBackVms] = await Promise.all([
     stackHosts.observe(flags.directory),
     stackHosts.observeReturnedHosts(),
+    listHeldBackVms(stackHosts.context(state.prefix)),
   ]);
   const layout = buildClusterLayout(state.declared ?? []);
   const silent = found.hosts
@@ -62,6 +64,7 @@ async function readStack(
   return {
     ...tables,
     returnedHosts,
+    heldBackVms,
     pendingHostEdits: silent.length > 0 ? findPendingHostEdits(state, flags) : {},
     losses: clusterBackups ? withObservedBackups(losses, clusterBackups, check) : losses,
     fluxRevisions,

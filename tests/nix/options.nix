@@ -102,6 +102,7 @@ in
     services.connman.networkInterfaceBlacklist = listOf types.str;
     services.logind.settings.Login = settings;
     services.openssh.enable = bool;
+    services.openssh.extraConfig = option types.lines "";
     services.openssh.ports = option (types.listOf types.int) [ 22 ];
     services.openssh.hostKeys = option (types.listOf (types.attrsOf types.raw)) [
       {

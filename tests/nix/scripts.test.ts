@@ -12,6 +12,7 @@ function parsed(text: string): string {
 }
 
 test.each([
+  "autostart",
   "await-stop",
   "backup-timer",
   "boot-trial",

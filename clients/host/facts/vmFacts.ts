@@ -43,6 +43,8 @@ export interface VmFact {
   /** What was ignored because the guest made it malformed. Absent if there is nothing. */
   malformed?: string[];
   autostart: boolean;
+  /** Present if its host starts it no longer, because its address was in use at a boot. */
+  isHeldBack?: true;
   /** The recorded memory target. Absent if the guest gets all of its memory. */
   memoryTargetMiB?: number;
   /** The VM runs, and its VMM has not received the target since its start. */
@@ -69,6 +71,7 @@ const NONE = "-";
 /** Kind -> the patterns of its fields. */
 export const VM_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
   ["autostart", [NAME_PATTERN]],
+  ["held-back", [NAME_PATTERN]],
   ["memory-target", [NAME_PATTERN, ANY_TEXT]],
   ["memory-told", [NAME_PATTERN, ANY_TEXT]],
   ["invocation", [NAME_PATTERN, NAME_PATTERN]],
@@ -136,6 +139,7 @@ export function parseVmFacts(of: ProbeRows): Map<string, VmFact> {
     const known = vms.get(name);
     if (known !== undefined) known.malformed = [...new Set([...(known.malformed ?? []), what])];
   }
+  for (const [name = ""] of of("held-back")) vm(name).isHeldBack = true;
   addRunning(vms, of);
   addMemory(vms, of);
   addVmms(vms, of);

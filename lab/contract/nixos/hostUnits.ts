@@ -59,7 +59,7 @@ const UNITS: Readonly<Record<string, string>> = {
   "pulumi-microvm-autostart.service": `Wants=network-online.target
     After=network-online.target libvirtd.service
     ${ONESHOT}
-    ExecStart=SCRIPT
+    ExecStart=/bin/sh autostart
     WantedBy=multi-user.target`,
   "pulumi-microvm-boot-trial.service": `DefaultDependencies=no
     IgnoreOnIsolate=yes
@@ -99,7 +99,7 @@ function actualOf(host: System, name: string): Settings {
 /** Programs and scripts are in the store on NixOS, and in other directories in the lab. */
 function withoutLocations(line: string): string {
   return line
-    .replace(/^(ExecStart=)(\S+-start|\S+\/autostart|\/bin\/sh -c .*) *$/, "$1SCRIPT")
+    .replace(/^(ExecStart=)(\S+-start|\/bin\/sh -c .*) *$/, "$1SCRIPT")
     .replace(/(\/bin\/sh )(\/nix\/store\/\w+-|\S+\/)/, "$1")
     .replace(/=\S*\/bin\/rm /, "=rm ");
 }

@@ -33,7 +33,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   libvirt: "virsh",
   nix: "nix nix-env nix-store",
   "nodejs-slim": "node",
-  openssh: "ssh-keygen sshd",
+  openssh: "ssh ssh-keygen sshd",
   openssl: "openssl",
   procps: "pgrep ps sysctl",
   systemd: "bootctl busctl journalctl networkctl systemctl systemd-detect-virt systemd-run udevadm",

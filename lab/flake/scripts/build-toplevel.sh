@@ -34,6 +34,7 @@ printf '%s\t%s\n' "$address" "${gateway:--}" >"$out/network"
 # As in nixosModules.microvm-guest. The hypervisors keep OpenSSH's default.
 printf '%s\n' 'PerSourcePenalties no' \
   'AuthorizedKeysFile %h/.ssh/authorized_keys /etc/ssh/authorized_keys.d/%u' \
+  'Match User pulumi-microvm-generation' '  Banner /etc/pulumi-microvm/generation' \
   >"$out/etc/ssh/sshd_config.d/guest.conf"
 
 for server in $nameservers; do

@@ -15,6 +15,7 @@ let
   inherit (lib)
     concatStringsSep
     hasPrefix
+    mkAfter
     mkDefault
     mkEnableOption
     mkIf
@@ -384,6 +385,12 @@ in
           # would also lock out the provider, and a live switch would be rolled back.
           PerSourcePenalties = mkDefault "no";
         };
+        # A host that boots asks for this, to tell an old VM from its successor. No such user
+        # exists. A Match block extends to the end of the file.
+        extraConfig = mkAfter ''
+          Match User pulumi-microvm-generation
+            Banner /etc/pulumi-microvm/generation
+        '';
       };
       users.users.root.openssh.authorizedKeys.keys = cfg.operatorKeys;
     }

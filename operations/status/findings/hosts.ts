@@ -34,8 +34,7 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
   } else if (returned !== undefined) {
     found.push(asFault("host", name, returned.what, returned.remedy));
   } else if (state === "forgotten") {
-    const what = `${name} is forgotten. Keep it switched off.`;
-    found.push(asNote("host", name, what, LAST_WRITES_REMEDY));
+    found.push(asNote("host", name, describeForgottenHost(stack, name), LAST_WRITES_REMEDY));
   } else if (state === "in maintenance") {
     const what = `${name} is in maintenance, and was not read.`;
     const ifBack = "When it is back, remove maintenance: true, and run up.";
@@ -54,6 +53,13 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
     found.push(asNote("host", name, `${name} ${what}.`, undo));
   }
   return found;
+}
+
+function describeForgottenHost({ heldBackVms }: ObservedStack, name: string): string {
+  const held = heldBackVms.filter(({ host }) => host === name).map(({ vm }) => vm);
+  if (held.length === 0) return `${name} is forgotten. Keep it switched off.`;
+  const addresses = held.length === 1 ? "its address was" : "their addresses were";
+  return `${name} is back, and keeps the old ${list(held)} off, because ${addresses} in use.`;
 }
 
 /** `vms`: those of an unreachable host. */

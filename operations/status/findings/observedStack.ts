@@ -6,11 +6,12 @@ import type { Reading, UnreadPart } from "../../../base/reading";
 import { isClockSkew } from "../../../clients/host/facts/hostFacts";
 import { sum } from "../../../contract/collections";
 import type { FaultAndRemedy } from "../../../contract/faults";
-import { API_PORT } from "../../../contract/names";
+import { API_PORT, ZONE_LABEL } from "../../../contract/names";
 import type { ResourceType } from "../../../contract/resources";
 import type { ClusterConfig } from "../../../contract/resources/config";
 import type { AppsStatus } from "../../../observation/apps";
 import type { ClusterBackupsSeen, ImageFileSystem } from "../../../observation/data";
+import type { HeldBackVm } from "../../../observation/heldBackVms";
 import type { FreeHostCapacity } from "../../../provider/commands/hostChecks";
 import { parseSize } from "../../../site/parse/units";
 import { OWN_TOKEN_PREFIX, isResource, viewResource } from "../../pulumi/resources";
@@ -46,6 +47,8 @@ export interface ObservedStack {
   hasServiceRange: boolean;
   /** Forgotten hosts that answer, and have old VMs that must not run. */
   returnedHosts: (FaultAndRemedy & { host: string })[];
+  /** Also those of forgotten hosts. */
+  heldBackVms: HeldBackVm[];
   /** By hypervisor: the key for its loss that the site file has, and the state lacks. */
   pendingHostEdits: Record<string, "forget" | "hostKey">;
   /** A recovery runs, or was interrupted. */
@@ -85,6 +88,7 @@ export const NOTHING_OBSERVED: ObservedStack = {
   members: NOT_NEEDED,
   hasServiceRange: false,
   returnedHosts: [],
+  heldBackVms: [],
   pendingHostEdits: {},
   isInRecovery: false,
   reports: [],
@@ -308,6 +312,8 @@ export interface ClusterMemberStatus extends ResourceRow {
   name: string;
   /** Its name in the cluster, if that is another one. */
   hostName?: string;
+  /** The zone that its Node reports, if that is not the one of the site. */
+  otherZone?: string;
   /** That of the last `up`, or the older one if its upgrade is pending. */
   k0sVersion: string;
   role: string;
@@ -329,9 +335,11 @@ function listMembers(
       const why = reason === "" ? (unavailable[name] ?? "") : reason;
       const state = outputs.status || "unknown";
       const k0sVersion = outdated[name] ?? inputs.k0sVersion ?? "";
+      const zone = outputs.labels?.[ZONE_LABEL];
       return {
         name,
         ...(hostName !== name && { hostName }),
+        ...(zone !== undefined && zone !== inputs.labels?.[ZONE_LABEL] && { otherZone: zone }),
         k0sVersion,
         role,
         state,

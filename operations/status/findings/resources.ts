@@ -1,5 +1,6 @@
 /** The findings about resources: what is not as recorded, and what their reads report. Pure. */
 import { knownRows } from "../../../base/reading";
+import { LAST_WRITES_REMEDY } from "../../../base/remedies";
 import { describeUnreadyWorkload } from "../../../clients/apps/unready";
 import type { UnreadyWorkload } from "../../../clients/apps/unready";
 import { siteKeyForProperty } from "../../../contract/changes/siteWords";
@@ -37,8 +38,8 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
   return [
     ...knownRows(stack.vms)
       .filter(({ name }) => !outage.vms.includes(name))
-      .flatMap((vm) => judgeVm(vm) ?? []),
-    ...members.map(judgeMember),
+      .flatMap((vm) => judgeVm(stack, vm) ?? []),
+    ...members.map((one) => judgeOldNode(stack, one) ?? judgeMember(one)),
     ...others.flatMap((one) => {
       const { resource, condition } = one;
       const drifted = driftBesidesClock(stack, one);
@@ -49,7 +50,7 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
   ];
 }
 
-function judgeVm(vm: VmStatus): StackFinding | undefined {
+function judgeVm({ heldBackVms }: ObservedStack, vm: VmStatus): StackFinding | undefined {
   const { name, hypervisor, running, condition, drifted } = vm;
   if (vm.isMoving) {
     const now = running
@@ -61,6 +62,11 @@ function judgeVm(vm: VmStatus): StackFinding | undefined {
   if (condition === "gone") {
     return asFault("drift", name, `${name} is gone from ${hypervisor}.`, DRIFT_REMEDY);
   }
+  if (heldBackVms.some((one) => one.vm === name && one.host === hypervisor)) {
+    const cause = `at the boot of ${hypervisor}, another machine had its address ${vm.address}`;
+    const remedy = `Take the address from that machine. Then run: ${ownCommand("up")}`;
+    return asFault("drift", name, `${name} does not run: ${cause}.`, remedy);
+  }
   if (condition === "drifted") {
     const isDown = running === false && drifted.includes("running");
     const what = isDown ? "does not run." : `has drifted: ${driftedSiteKeys("MicroVm", drifted)}`;
@@ -69,6 +75,20 @@ function judgeVm(vm: VmStatus): StackFinding | undefined {
   if (!vm.stale) return undefined;
   const what = `${name} is stale: it does not run the installed system or hardware.`;
   return asWarning("drift", name, what, `To change that: ${ownCommand(`restart ${name}`)}`);
+}
+
+/** Finds an old VM also if its host does not let us in: a kubelet sets its zone at each start. */
+function judgeOldNode(
+  { hypervisors }: ObservedStack,
+  { name, otherZone }: ClusterMemberStatus,
+): StackFinding | undefined {
+  const host = knownRows(hypervisors).find((one) => one.name === otherZone);
+  if (host?.state !== "forgotten") return undefined;
+  const what =
+    `The old ${name} of ${host.name} has joined the cluster as the Node ${name}. ` +
+    "While it runs, its pods write to the old disks.";
+  const remedy = `Switch ${host.name} off, or stop its VMs. Then run: ${ownCommand("up")}`;
+  return asFault("drift", name, what, remedy, LAST_WRITES_REMEDY);
 }
 
 function judgeMember({

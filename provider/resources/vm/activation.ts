@@ -135,11 +135,13 @@ function guestParameters(wanted: VmSpec, observed: State | undefined): Record<st
 }
 
 function recordOf(wanted: VmSpec, urn: string): string {
-  const { running, restart, member = "" } = wanted;
+  const { running, restart, member = "", addressCheck = "require" } = wanted;
   return ownershipRecordPrefix(urn, {
     running,
     restart,
     ...vmAddresses(wanted),
     ...(member !== "" && { member }),
+    // For the start at boot: scripts/machines/autostart.sh.
+    ...(addressCheck !== "require" && { addressCheck }),
   });
 }

@@ -58,7 +58,9 @@ vms_with() {
 # The files about VMs in $STATE and $RUN, apart from ownership records.
 probe_vm_records() {
   for mark in "$STATE"/autostart/*; do
-    [ -f "$mark" ] && fact autostart "${mark##*/}"
+    first_line "$mark" || continue
+    if [ "$first" = held-back ]; then kind=$first; else kind=autostart; fi
+    fact "$kind" "${mark##*/}"
   done
   probe_memory_targets
   probe_holds

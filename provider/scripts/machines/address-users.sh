@@ -4,25 +4,6 @@
 #   learned MAC PORT   a bridge has seen the MAC on this port within the last minute
 # p_asked: addresses and MACs, separated by blanks
 
-# The route decides where to ask: before its first switch, a host has no bridge.
-ask_address() {
-  route=" $(ip -o route get "$1" 2>/dev/null | tr -s '\\\t' '  ') "
-  device=${route#* dev }
-  device=${device%% *}
-  case $route in
-    ' local '*) printf 'used\t%s\thost\n' "$1" ;;
-    *' via '*)
-      if ping -n -q -c 1 -W 1 "$1" >/dev/null 2>&1; then printf 'used\t%s\trouted\n' "$1"; fi
-      ;;
-    *' dev '*)
-      # Long enough for the answer to a second request.
-      solicit "$device" 1.2 "$1"
-      ip neighbour show to "$1" dev "$device" nud reachable nud stale nud delay nud probe |
-        awk '$2 == "lladdr" { print "used\t" $1 "\t" $3 }'
-      ;;
-  esac
-}
-
 # A device with the MAC can have any address. The addresses that it had are asked again.
 ask_mac() {
   bridge -s fdb show 2>/dev/null | awk -v mac="$1" '$1 == mac && / master / && !/permanent/ {

@@ -1,4 +1,4 @@
-# needs: microvm guards host-key
+# needs: microvm guards host-key generation
 # Installs a VM in microvm.nix's layout, and starts, stops or restarts it. A start stays unconfirmed
 # until the provider has seen the guest: microvm-settle.sh ends it. A live switch is only recorded
 # here; guest-switch.sh does it in the guest.
@@ -200,9 +200,10 @@ install_runner() {
   set_link "$directory/toplevel" "$p_toplevel"
 }
 
+# Also clears a mark with which the host has held the VM back: autostart.sh.
 set_autostart() {
   mark=$STATE/autostart/$p_name
-  if [ "$p_running" = yes ] && [ ! -e "$mark" ]; then
+  if [ "$p_running" = yes ] && { [ ! -e "$mark" ] || grep -qx held-back "$mark"; }; then
     journal "starting $p_name at boot from now on"
     write_file "$mark" 0644 ''
   elif [ "$p_running" = no ] && [ -e "$mark" ]; then
@@ -319,6 +320,7 @@ apply_vm() {
   correct_public_key
   correct_booted
   install_runner
+  publish_generation "$p_name"
   set_autostart
   record_memory_target "$p_name" "$p_memory_target"
   converge_unit

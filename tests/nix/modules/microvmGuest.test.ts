@@ -123,6 +123,8 @@ describe("microvm-guest", () => {
           PermitRootLogin: "prohibit-password",
           PerSourcePenalties: "no",
         },
+        extraConfig:
+          "Match User pulumi-microvm-generation\n  Banner /etc/pulumi-microvm/generation\n",
       },
       keys: ["ssh-ed25519 AAAA me"],
       dhcp: false,

@@ -73,7 +73,7 @@ describe("virtualization", () => {
     ).toContain("kvm_amd nested=1");
   });
 
-  test("the autostart unit has the directory, names and units of the lab's unit", () => {
+  test("the autostart unit runs the provider's script once, when the network is online", () => {
     const unit = evaluate("(t.virtualization [ ]).systemd.services.pulumi-microvm-autostart");
     expect(unit).toMatchObject({
       wantedBy: ["multi-user.target"],
@@ -81,33 +81,7 @@ describe("virtualization", () => {
       restartIfChanged: false,
       serviceConfig: { Type: "oneshot", RemainAfterExit: true },
     });
-    expect(unit).toHaveProperty(
-      "script",
-      expect.stringContaining("/var/lib/pulumi-microvm/autostart/*"),
-    );
-    expect(unit).toHaveProperty(
-      "script",
-      expect.stringContaining('systemctl start --no-block "microvm@$name.service"'),
-    );
-  });
-
-  /** The commands of a shell script, without comments and indentation. */
-  const linesOf = (text: string): string[] =>
-    text
-      .split("\n")
-      .map((line) => line.trim())
-      .filter((line) => line !== "" && !line.startsWith("#"));
-
-  test("the autostart unit runs the same script as the lab's unit", () => {
-    const script = evaluate(
-      "(t.virtualization [ ]).systemd.services.pulumi-microvm-autostart.script",
-    );
-    const file = "lab/host/files/usr/local/lib/pulumi-microvm-lab/autostart";
-    const lab = readFileSync(join(checkout, file), "utf8")
-      .replace(/^set -eu$/m, "")
-      .replace(/^directory=(.*)$/m, "")
-      .replace('"$directory"', "/var/lib/pulumi-microvm/autostart");
-    expect(linesOf(String(script))).toEqual(linesOf(lab));
+    expect(unit).toHaveProperty("serviceConfig.ExecStart", `/bin/sh ${storePathOf("autostart")}`);
   });
 
   test("the unit that ends a trial boot depends only on the directory of its state", () => {

@@ -333,6 +333,39 @@ test.each([
   ]);
 });
 
+test("a VM that its host has held back is one fault, with the cause", () => {
+  const stack = { ...healthyStack(), heldBackVms: [{ host: "hv2", vm: "kw2" }] };
+  const down = { condition: "drifted", drifted: ["autostart", "running"], running: false };
+  set(knownRows(stack.vms)[2], { ...down, address: "198.18.0.32" });
+  expect(statusOf(stack).findings).toMatchObject([
+    {
+      severity: "fault",
+      cause: expect.stringMatching(/^kw2 does not run: at the boot of hv2, .* 198\.18\.0\.32/),
+    },
+  ]);
+});
+
+test("an old VM that a forgotten host has held back is a note, and its successor is fine", () => {
+  const stack = { ...healthyStack(), heldBackVms: [{ host: "hv3", vm: "kw2" }] };
+  set(knownRows(stack.hypervisors)[2], { state: "forgotten" });
+  expect(statusOf(stack).findings).toMatchObject([
+    { severity: "note", cause: expect.stringContaining("hv3 is back, and keeps the old kw2 off") },
+  ]);
+});
+
+test.each([
+  ["forgotten", /^The old kw2 of hv3 has joined the cluster as the Node kw2/],
+  ["ok", /^The member kw2 has drifted: labels/],
+])("a Node with the zone of another host, which is %s", (state, cause) => {
+  const stack = healthyStack();
+  set(knownRows(stack.hypervisors)[2], { state });
+  set(knownRows(stack.members)[2], { condition: "drifted", drifted: ["labels"], otherZone: "hv3" });
+  expect(statusOf(stack).findings[0]).toMatchObject({
+    severity: "fault",
+    cause: expect.stringMatching(cause),
+  });
+});
+
 test("a member that the check has missed counts as it is now", () => {
   const stack = healthyStack();
   set(knownRows(stack.members)[2], { hostName: "worker-2" });
