@@ -68,6 +68,7 @@ let
     mkForce = lib.mkOverride 50;
     # The order of definitions is not supported, nor are texts that a regular expression escapes.
     mkAfter = content: content;
+    mkBefore = content: content;
     inherit concatMap concatStringsSep unique;
     concatMapStringsSep = separator: f: values: concatStringsSep separator (map f values);
     splitString =

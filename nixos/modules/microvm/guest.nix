@@ -15,7 +15,7 @@ let
   inherit (lib)
     concatStringsSep
     hasPrefix
-    mkAfter
+    mkBefore
     mkDefault
     mkEnableOption
     mkIf
@@ -28,6 +28,11 @@ let
     types
     ;
   cfg = config.microvm-guest;
+  # A host that boots asks for it, to tell an old VM from its successor. No such user exists.
+  generationBanner = builtins.toFile "sshd-generation.conf" ''
+    Match User pulumi-microvm-generation
+      Banner /etc/pulumi-microvm/generation
+  '';
   hasMicrovm = options ? microvm && options.microvm ? guest;
 
   # A hardware-configuration.nix sets some options with mkDefault (priority 1000). These defaults
@@ -385,12 +390,9 @@ in
           # would also lock out the provider, and a live switch would be rolled back.
           PerSourcePenalties = mkDefault "no";
         };
-        # A host that boots asks for this, to tell an old VM from its successor. No such user
-        # exists. A Match block extends to the end of the file.
-        extraConfig = mkAfter ''
-          Match User pulumi-microvm-generation
-            Banner /etc/pulumi-microvm/generation
-        '';
+        # A Match block extends to the end of its file. So ours has a file of its own, which comes
+        # before the blocks of other modules.
+        extraConfig = mkBefore "Include ${generationBanner}";
       };
       users.users.root.openssh.authorizedKeys.keys = cfg.operatorKeys;
     }

@@ -96,7 +96,11 @@ describe("microvm-guest", () => {
     });
   });
 
-  test("its network, its keys and its one host key", () => {
+  test("its network, its keys, its one host key, and the banner with its generation", () => {
+    const banner = evaluate(`builtins.toFile "sshd-generation.conf" ''
+      Match User pulumi-microvm-generation
+        Banner /etc/pulumi-microvm/generation
+    ''`);
     const found = evaluate(`let c = t.guest [ ${kw1} ]; in {
       network = c.systemd.network.networks."10-site";
       inherit (c.services) openssh;
@@ -123,8 +127,7 @@ describe("microvm-guest", () => {
           PermitRootLogin: "prohibit-password",
           PerSourcePenalties: "no",
         },
-        extraConfig:
-          "Match User pulumi-microvm-generation\n  Banner /etc/pulumi-microvm/generation\n",
+        extraConfig: `Include ${String(banner)}`,
       },
       keys: ["ssh-ed25519 AAAA me"],
       dhcp: false,
