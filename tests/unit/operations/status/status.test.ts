@@ -1,5 +1,6 @@
 /** What status, purge and doctor conclude, without hosts. */
-import { asRead } from "../../../../base/reading";
+import { asRead, knownRows } from "../../../../base/reading";
+import { ZONE_LABEL } from "../../../../contract/names";
 import { selectOrphan, refuseRunningOrphan } from "../../../../operations/erase/purge";
 import { checkMinVersion } from "../../../../operations/setup/doctor/local";
 import { tabulateStack } from "../../../../operations/status/findings/observedStack";
@@ -231,6 +232,17 @@ describe("status", () => {
     expect(text).toMatch(/^kc1 .* controller +ready$/m);
     expect(text).toMatch(/^kc2 .* controller +not ready$/m);
     expect(text).toContain("kc2 is not ready: the VM does not run");
+  });
+
+  test("has the zone of a Node only if it differs from that of the site", () => {
+    const resources = ["hv1", "hv2"].map((zone, index) => {
+      const observed = { labels: { [ZONE_LABEL]: zone } };
+      const { resource, ...found } = read("K0sNode", `kw${index}`, { observed });
+      const inputs = { name: `kw${index}`, labels: { [ZONE_LABEL]: "hv1" } };
+      return { ...found, resource: { ...resource, inputs } };
+    });
+    const members = knownRows(tabulateStack({ hosts: [], resources }).members);
+    expect(members.map(({ otherZone }) => otherZone)).toEqual([undefined, "hv2"]);
   });
 
   test("shows who changes what in the cluster", () => {
