@@ -45,6 +45,7 @@ const OPERATIONS = [
   "backups",
   "backups/cluster",
   "backups/claims/move",
+  "backups/claims/rescue",
   "backups/claims",
   "backups/volumes",
   "erase",

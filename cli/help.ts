@@ -60,6 +60,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   destroy: ["", "--erase", "--stack staging --erase --confirm staging"],
   drain: ["hv2"],
   undrain: ["hv2"],
+  "keep-off": ["hv2", "hv2 kc1 kw2 --confirm hv2"],
   "authorize-keys": [""],
   backup: [""],
   "backup setup": ["s3:https://s3.example.org/backups", "--yes", "--no-deploy"],
@@ -73,6 +74,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "pvc list": ["", "shop/data", "shop/data --json"],
   "pvc files": ["shop/data", "shop/data photos/2026 -o photos"],
   "pvc restore": ["shop/data", "shop/data --snapshot 5f1c2b0a -y", "store/data --from shop/data"],
+  "pvc rescue": ["shop/data --host hv2 -o rescued"],
   "pvc move": ["shop/data --to kw1"],
   "pvc accept": ["shop/data"],
   "pvc reattach": ["shop/data"],
@@ -95,6 +97,7 @@ const DATA_COMMANDS = `
 Which command gets which data back:
   pvc restore     the files of a PVC, from a backup in the bucket
   pvc files       one file or directory of a backup, to this machine
+  pvc rescue      the last writes of a PVC, from a host that has come back
   reattach        the volume of a deleted PVC, if it is still on the disk
   backup restore  the cluster's Kubernetes objects, but not the files of PVCs
   recover         the VMs, the cluster and the PVCs, after you have lost

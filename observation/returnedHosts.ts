@@ -11,7 +11,7 @@ import { isVmDown } from "../clients/host/facts/vmFacts";
 import { hasVmInService, vmMoveRecord } from "../clients/host/vmPlace";
 import { ownCommand } from "../contract/commands";
 import type { FaultAndRemedy } from "../contract/faults";
-import { HOST_STATE_DIRECTORY, isController } from "../contract/names";
+import { isController } from "../contract/names";
 import { list } from "../contract/plural";
 import { nameField } from "../contract/resources/fields";
 import type { ReadContext } from "./connections";
@@ -26,21 +26,16 @@ export function isVmLive(facts: HostFacts, name: string): boolean {
   return !isVmDown(vm) || (vm?.autostart === true && vmMoveRecord(facts, name) === undefined);
 }
 
-/** The fault of old VMs that are live, with the commands that keep them off. */
+/** The fault of old VMs that are live, with the command that keeps them off. */
 export function describeOldVms(host: string, found: readonly string[]): FaultAndRemedy | undefined {
   // The host supplies the names, and the user pastes them into a shell.
   const vms = found.filter((vm) => nameField.safeParse(vm).success);
   if (vms.length === 0) return undefined;
-  const marks = vms.map((vm) => `${HOST_STATE_DIRECTORY}/autostart/${vm}`).join(" ");
-  const units = vms.map((vm) => `microvm@${vm}.service`).join(" ");
   return {
     what: `${host} is back, and runs or will start the old ${list(vms)}`,
     remedy:
-      [
-        "Keep these VMs off. Their data stays:",
-        ownCommand(`ssh ${host} rm -f ${marks}`),
-        ownCommand(`ssh ${host} systemctl stop ${units}`),
-      ].join("\n  ") + `\n${LAST_WRITES_REMEDY}`,
+      "Keep these VMs off. Their data stays:\n  " +
+      `${ownCommand(`keep-off ${host} ${vms.join(" ")}`)}\n${LAST_WRITES_REMEDY}`,
   };
 }
 

@@ -5,6 +5,7 @@ import type { PvcName } from "../../clients/kube/volumes";
 import type { ClaimFilesFlags } from "../../operations/backups/claims/browse";
 import type { ClaimRestoreFlags } from "../../operations/backups/claims/command";
 import type { ClaimMoveFlags } from "../../operations/backups/claims/move/command";
+import type { PvcRescueFlags } from "../../operations/backups/claims/rescue/command";
 import type { JsonFlag } from "../../operations/terminal/terminal";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
@@ -79,6 +80,18 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .action(async (names: PvcName[], flags: Partial<ClaimRestoreFlags>) => {
       const { claimsRestoreCommand } = await import("../../operations/backups/claims/command.js");
       end(await claimsRestoreCommand(terminal, names, await withStack(flags)));
+    });
+  claims
+    .command("rescue")
+    .description("fetch the last writes of a PVC from the old disks of a host that has come back")
+    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
+    .requiredOption("--host <name>", "the hypervisor; it may have forget: true", parseNonEmptyText)
+    .requiredOption("-o, --output <name>", "a new directory for the files", parseNonEmptyText)
+    .option("--volume <name>", "the directory pvc-ID, if you must choose", parseNonEmptyText)
+    .action(async (name: PvcName, flags: Pick<PvcRescueFlags, "host" | "output" | "volume">) => {
+      const { pvcRescueCommand } =
+        await import("../../operations/backups/claims/rescue/command.js");
+      await pvcRescueCommand(terminal, name, await withStack(flags));
     });
   claims
     .command("move")

@@ -69,6 +69,17 @@ export function addMaintenanceCommands(program: Command, context: CliContext): v
     });
 
   program
+    .command("keep-off")
+    .description("stop the old VMs of a host that has come back, now and at each boot")
+    .argument("<hypervisor>", "its name in the site; it may have forget: true")
+    .argument("[vms...]", "default: those that the site no longer has on this host")
+    .option("--confirm <hypervisor>", "its name again, to skip the question about VMs of the site")
+    .action(async (host: string, vms: string[], flags: { confirm?: string }) => {
+      const { keepOffCommand } = await import("../../operations/machines/keepOff.js");
+      await keepOffCommand(terminal, host, [...new Set(vms)], await withStack(flags));
+    });
+
+  program
     .command("authorize-keys")
     .description("install ssh.operatorKeys in the running VMs, if you have lost your SSH key")
     .action(async () => {

@@ -60,5 +60,5 @@ function chooseClaims(
 }
 
 /** `web-8c94dd49d-pbd27` gives `web`. The pod of a StatefulSet keeps its name: `db-0`. */
-const withoutRandomSuffix = (pod: string): string =>
+export const withoutRandomSuffix = (pod: string): string =>
   pod.replace(/(-[bcdfghj-np-tv-xz24-9]{6,10})?-[bcdfghj-np-tv-xz24-9]{5}$/, "");

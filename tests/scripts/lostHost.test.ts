@@ -5,6 +5,7 @@ import { parseProviderConfig } from "../../base/parseConfig";
 import { observeStack } from "../../operations/status/observe";
 import { statusOf } from "../unit/operations/status/statusOf";
 import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
+import { FLAGS, keepOffCommand, standInForProject } from "./returnedHost";
 
 useMovedVm();
 
@@ -55,15 +56,14 @@ test("a returned host is a fault, and is refused, until its old VM stays off", a
   expect(await listFaults()).toEqual([]);
 
   hosts.off.clear();
-  const commands = [...(await listFaults()).join().matchAll(/ ssh hv1 (.*)/g)];
   expect((await listFaults()).join()).toMatch(LAST_WRITES);
-  expect(commands).toHaveLength(2);
-  // The stop alone would last only until the next boot.
-  for (const [, command = ""] of commands.reverse()) {
-    hosts.forgetsHv1 = false;
-    await expect(stack.dryRun(withBoth)).rejects.toThrow(/hv1 is back, .* the old kc1/);
-    spawnSync("sh", ["-c", hv1.moved(command)], { env: hv1.environment(0) });
-  }
+  const [, named = ""] = / keep-off hv1 (.*)/.exec((await listFaults()).join()) ?? [];
+  hosts.forgetsHv1 = false;
+  await expect(stack.dryRun(withBoth)).rejects.toThrow(/hv1 is back, .* the old kc1/);
+  // A stop alone would last only until the next boot.
+  spawnSync("systemctl", ["stop", "microvm@kc1.service"], { env: hv1.environment(0) });
+  await expect(stack.dryRun(withBoth)).rejects.toThrow(/hv1 is back, .* the old kc1/);
+  await keepOffCommand(standInForProject("hv2").terminal, "hv1", named.split(" "), FLAGS);
   hosts.forgetsHv1 = true;
   expect(await listFaults()).toEqual([]);
   expect((await listFindings("note")).join()).toMatch(LAST_WRITES);

@@ -6,7 +6,7 @@ import { StackHosts } from "../../operations/stack/stackHosts";
 import { withStackHosts } from "../../operations/stack/state";
 import { confirmByTypingName } from "../../operations/terminal/question";
 import type { Terminal } from "../../operations/terminal/terminal";
-import { purgeArguments } from "../rescueCommands";
+import { section } from "../documents";
 import { MOVED, hosts, hv1, hv2, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
 import { IMAGE } from "./remedies/site";
 
@@ -66,9 +66,9 @@ const hasImages = (): boolean[] => [hv1, hv2].map((box) => fs.existsSync(box.mov
 
 test("the purge of docs/returned-host.md warns, and erases only the old VM", async () => {
   await replaceVm();
-  const { names, flags } = purgeArguments({ host: "hv1", vm: "kc1" });
-  expect(flags).toEqual(["--host", "hv1"]);
-  expect(await purge(names)).toMatch(WARNED);
+  const page = section("docs/returned-host.md", "Use the host again");
+  expect(page).toContain("purge kw2 kw2.var --host hv2\n");
+  expect(await purge(["kc1", "kc1.var"])).toMatch(WARNED);
   expect([hasImages(), runningOn()]).toEqual([[false, true], ["hv2"]]);
   expect(await stack.preview(siteWith("hv2"))).toEqual([]);
 });

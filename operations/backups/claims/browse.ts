@@ -1,9 +1,7 @@
 /** `pvc list` and `pvc files`: show what the bucket has, and fetch single files. */
-import { createWriteStream, lstatSync, mkdirSync, renameSync, rmSync, statSync } from "node:fs";
-import { dirname, posix, resolve } from "node:path";
-import type { Writable } from "node:stream";
+import { createWriteStream } from "node:fs";
+import { posix } from "node:path";
 import { printable } from "../../../base/printable";
-import { startProgram } from "../../../base/process";
 import { backupFile } from "../../../clients/backups/agent";
 import type { AgentRequest, BackupFile } from "../../../clients/backups/agent";
 import { describeClaimHistory, formatSnapshotTime } from "../../../clients/backups/history";
@@ -12,17 +10,16 @@ import { isSnapshotIncomplete } from "../../../clients/backups/receipts";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
-import { unlessThrown } from "../../../contract/errors";
 import { plural } from "../../../contract/plural";
 import { askBackupAgent } from "../../../observation/backupAgent";
-import { CliError, EXIT, failUsage } from "../../terminal/errors";
+import { CliError, EXIT } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import { printJson } from "../../terminal/terminal";
 import type { JsonFlag, Terminal } from "../../terminal/terminal";
-import { tempPathBeside } from "../../terminal/userFile";
 import { findBackupById, findLastBackup, listBucketBackups, readClaimHistory } from "./bucket";
 import { withClaims } from "./command";
+import { requireNewOutput, unpackArchiveInto, writeWholeOutput } from "./output";
 import type { ClaimWork } from "./work";
 
 /** Without a name, it lists each PVC that has backups. */
@@ -78,7 +75,7 @@ export function claimFilesCommand(
 ): Promise<ExitCode> {
   const { snapshot: id, output } = flags;
   const path = posix.resolve("/", given).slice(1);
-  if (output !== undefined) requireNewName(output);
+  if (output !== undefined) requireNewOutput(output);
   return withClaims(terminal, flags, async (work) => {
     const { from, snapshot } = await (id
       ? findBackupById(work, id, name)
@@ -110,51 +107,21 @@ export function claimFilesCommand(
   });
 }
 
-function requireNewName(output: string): void {
-  const remedy = "Pass a new name in an existing directory with --output.";
-  if (!unlessThrown(() => statSync(dirname(output)).isDirectory())) {
-    failUsage(`${dirname(output)} is not a directory`, remedy);
-  }
-  if (unlessThrown(() => lstatSync(output))) failUsage(`${output} exists already`, remedy);
-}
-
 function describeFile({ path, type, bytes, modified }: BackupFile): string {
   const size = type === "file" ? bytes.toLocaleString("en") : "";
   const name = printable(path) + (type === "dir" ? "/" : "");
   return `${formatSnapshotTime(modified)}  ${size.padStart(15)}  ${name}`;
 }
 
-/** The output appears only when it is whole. Only its user can read it. */
-async function fetchTo(
+/** Only its user can read the output. */
+function fetchTo(
   { agents }: ClaimWork,
   request: Extract<AgentRequest, { task: "fetch" }>,
   output: string,
 ): Promise<void> {
-  const part = tempPathBeside(resolve(output));
-  const fetched = `${part}/fetched`;
-  mkdirSync(part, { mode: 0o700 });
-  try {
-    if (request.isDirectory) await unpackInto(fetched, (input) => agents.run(request, input));
-    else await agents.run(request, createWriteStream(fetched, { mode: 0o600 }));
-    renameSync(fetched, output);
-  } finally {
-    rmSync(part, { recursive: true, force: true });
-  }
-}
-
-/** Returns only after tar has ended, so that the caller can remove the directory. */
-async function unpackInto(
-  directory: string,
-  send: (input: Writable) => Promise<void>,
-): Promise<void> {
-  mkdirSync(directory, { mode: 0o700 });
-  const words = ["-x", "-f", "-", "--no-same-owner", "--no-same-permissions", "-C", directory];
-  const { child, finished } = startProgram("tar", words, { output: "duplex" });
-  const { stdin } = child;
-  const sending = stdin && send(stdin).finally(() => stdin.end());
-  await Promise.allSettled([sending, finished]);
-  await sending;
-  const { code, stderr } = await finished;
-  if (code !== 0)
-    throw new CliError(`tar cannot write the files: ${printable(stderr.trim())}`, EXIT.failed);
+  return writeWholeOutput(output, (path) =>
+    request.isDirectory
+      ? unpackArchiveInto(path, (input) => agents.run(request, input))
+      : agents.run(request, createWriteStream(path, { mode: 0o600 })),
+  );
 }

@@ -12,7 +12,7 @@ import { soakDescribe } from "../../selection";
 import { each, kubectl } from "../cluster";
 import { execute, expectNoChanges, ok, on, program, resultOf, startCli, until, up } from "../lab";
 import { RECOVER, cutLink, joinLink, killHost, reinstallHosts } from "../losses";
-import { rescueFiles } from "../returnedHost";
+import { keepOldVmsOff, rescueFiles } from "../returnedHost";
 import { EVERY_MINUTE, PodSite, RUN_TIMER, callApp, manifests } from "./podSite";
 
 const SHOP = "30081";
@@ -103,10 +103,8 @@ soakDescribe("a cut link", () => {
     await joinLink("hv1");
 
     const { stdout } = await program("status");
-    expect(stdout).toContain("hv2 is back");
     expect(stdout).not.toMatch(/pulumi-microvm .*\b(up|recover)\b/);
-    for (const [words] of stdout.matchAll(/ssh hv2 .*/g)) await ok(program(...words.split(" ")));
-    await forgetNeighbours();
+    await keepOldVmsOff("hv2", stdout);
     await until("the shop", 300, () => callApp(SHOP));
   });
 
@@ -124,8 +122,8 @@ soakDescribe("a cut link", () => {
   });
 
   test("the last writes come out of the old host while its VMs stay off", async () => {
-    const shop = { pod: "shop/shop", file: "shop.db" };
-    const { volume, files, target } = await rescueFiles({ host: "hv2", vm: "kw2" }, shop);
+    const { volume, files, stdout, target } = await rescueFiles("hv2", "shop/data");
+    expectScreen("docs/returned-host.md", "pvc-rescue", stdout.replace(files, "rescued"));
     expect(volume).toBe(oldVolume);
     expect(readdirSync(join(files, "files"))).toEqual(["apples", "unsaved"]);
     rmSync(target, { recursive: true });

@@ -39,7 +39,7 @@ test.each<[string, string[]]>([
   ["pv", ["pvc"]],
   ["c", ["completion", "copy"]],
   ["cl", ["claims"]],
-  ["claims re", ["restore", "reattach"]],
+  ["claims re", ["restore", "rescue", "reattach"]],
   ["claims s", ["snapshots"]],
   ["claims snapshots --j", ["--json"]],
   ["reattach --p", ["--pvc"]],

@@ -173,7 +173,7 @@ test("a doubt offers both ways, and a live abandoned VM is stopped first", () =>
     /recover --keep kw1 --abandon kc1\n[^]*recover --keep kw1 kc1$/,
   );
   expect(refusalOf({ marks: MARKS, vm: { isLive: true } })).toMatch(
-    /ssh hv1 systemctl stop microvm@kc1.service microvm@kw1.service\n[^]*recover --keep kc1 kw1$/,
+    /keep-off hv1 kc1 kw1\n[^]*recover --keep kc1 kw1$/,
   );
   expect(refusalOf({ choices: { keep: ["kw9"] } })).toContain("no host has kw9");
 });
