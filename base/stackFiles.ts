@@ -22,7 +22,8 @@ export function siteFilesByStack(project: string): Map<string, string> {
   return new Map([...files].filter(([, file]) => mayBeFile(file)));
 }
 
-function configuredSites(project: string): Map<string, string> {
+/** Stack -> `site` of its Pulumi.STACK.yaml, also if that file is missing. */
+export function configuredSites(project: string): Map<string, string> {
   const name = textIn(findProjectFile(project) ?? "", "name") ?? "";
   return new Map(
     filesByStack(project, SETTINGS).flatMap(([stack, settings]) => {

@@ -5,18 +5,18 @@
 import { join } from "node:path";
 import { tryGit } from "../base/git";
 import { digestWorkingFiles } from "../clients/git/workingFiles";
-import { BACKUP_SECRETS, SITE_REPOSITORY_END } from "../contract/backups";
+import { BACKUP_SECRETS, SITE_REPOSITORY_END, toResticCredentials } from "../contract/backups";
 import { ownCommand } from "../contract/commands";
 import { list } from "../contract/plural";
 import type { ResourceInputs } from "../contract/resources";
 import { stopsApi } from "../contract/stoppedCluster";
 import { ageRecipientsOf } from "../gitops/decryption";
-import { withCopyFingerprint } from "../site/cluster/bucket";
+import { hasBucketOnlyInTree, withCopyFingerprint } from "../site/cluster/bucket";
 import { clusterBackupRecipients } from "../site/cluster/recipients";
 import { listStoppedMembers } from "../site/cluster/stoppedMembers";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { BucketModel, SiteModel } from "../site/model";
-import type { Cluster } from "./cluster";
+import type { Cluster, EarlierBackupsArgs } from "./cluster";
 import { projectDirectory } from "./project/project";
 import { resourceClass } from "./sdk/managed";
 import type { ResourceArgs } from "./sdk/managed";
@@ -70,6 +70,22 @@ function bucketArgs({ region, ca, appendOnly, retention }: BucketModel) {
   };
 }
 
+const repositoryOfStack = ({ address }: BucketModel): string =>
+  `${address}/${pulumi.getProject()}.${pulumi.getStack()}`;
+
+/** Where `K0sCluster` looks for the backups of an earlier cluster. */
+export function earlierBackupsArgs(model: SiteModel): EarlierBackupsArgs {
+  if (model.copy !== undefined) return {};
+  const bucket = model.cluster?.backup?.bucket;
+  if (bucket === undefined) return hasBucketOnlyInTree(model) ? { backupRepository: "" } : {};
+  const backupRepository = repositoryOfStack(bucket);
+  const { password, accessKey, secretKey } = bucketArgs(bucket);
+  const backupCredentials = pulumi
+    .output({ password, accessKey, secretKey })
+    .apply((secrets) => JSON.stringify(toResticCredentials(backupRepository, secrets, bucket)));
+  return { backupRepository, backupCredentials };
+}
+
 /** Does nothing for a site without a bucket. */
 export function registerBackups(
   model: SiteModel,
@@ -82,7 +98,7 @@ export function registerBackups(
   if (cluster?.backup === undefined || bucket === undefined) return;
   const { caFingerprint } = resource;
   const isTemporary = model.copy !== undefined;
-  const ofStack = `${bucket.address}/${pulumi.getProject()}.${pulumi.getStack()}`;
+  const ofStack = repositoryOfStack(bucket);
   const access = bucketArgs(bucket);
   const backups = new Backups(
     "backups",

@@ -4,7 +4,7 @@ import { printable } from "../base/printable";
 import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../contract/copies";
 import type { Inputs } from "../contract/resources/hypervisor";
 import type { SiteModel, VmModel } from "../site/model";
-import { findDeleteProtection } from "../site/protection";
+import { listSparedVms } from "../site/protection";
 
 type LeaseFields = Pick<Inputs, "leaseHolderSha256" | "leaseExpires">;
 export type StackLifetimeInputs = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;
@@ -20,9 +20,7 @@ export function siteLifetime(
     return { copyOf: copy.of, lease: copyLeaseLabel(process.env), ...copyLeaseFields(process.env) };
   }
   if (onDestroy !== "erase") return {};
-  const protection = findDeleteProtection(vms);
-  const spared = vms.map(({ name }) => name).filter((name) => protection.spared.includes(name));
-  return { erase: { spared, ...(cluster && { cluster: cluster.name }) } };
+  return { erase: { spared: listSparedVms(vms), ...(cluster && { cluster: cluster.name }) } };
 }
 
 /** The lease for decisions. `copy up` sets these variables. A hash fits a holder of any text. */

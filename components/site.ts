@@ -8,7 +8,7 @@ import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
 import { requireSystem } from "../evaluation/evaluate";
 import type { FlakeOutput } from "../evaluation/evaluate";
 import { COMPONENT_PREFIX } from "../contract/components";
-import { registerBackups, requireBackupSetup } from "./backups";
+import { earlierBackupsArgs, registerBackups, requireBackupSetup } from "./backups";
 import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
@@ -279,7 +279,8 @@ function registerCluster(
   const { cluster, vms } = model;
   if (cluster === undefined) return undefined;
   const members = vms.filter(({ name, role }) => role !== undefined && machines.has(name));
-  return new Cluster({ cluster, members, built, machines, hosts }, options);
+  const backups = earlierBackupsArgs(model);
+  return new Cluster({ cluster, members, built, machines, hosts, backups }, options);
 }
 
 type Dependencies = pulumi.Input<pulumi.Resource>[];

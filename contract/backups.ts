@@ -1,5 +1,6 @@
 /** What the provider stores in the cluster for the backups, and what reads it there. */
 import { z } from "zod";
+import { ownCommand } from "./commands";
 
 /** It has the objects below. No app runs in it. */
 export const BACKUP_NAMESPACE = "pulumi-microvm";
@@ -96,3 +97,7 @@ export function toResticCredentials(
 export const BACKUP_KEY_REMEDY =
   "age takes SSH keys only of the types Ed25519 and RSA. Add such a key to ssh.operatorKeys, or " +
   "set cluster.backup.recipients to the public key that age-keygen prints. Then run up.";
+
+export const BUCKET_IN_TREE = "only the GitOps tree names the bucket of the backups";
+export const MOVE_BUCKET_REMEDY =
+  "Move it to the site file, and repeat the command: " + ownCommand("backup setup --no-deploy");

@@ -51,8 +51,10 @@ export const confirmationSchema = z.object({
   erasures: z.record(z.string(), erasure),
   /** The PVCs that are being deleted, and whose pods may end. Absent: none. */
   claims: z.array(deletedClaimSchema).optional(),
-  /** True: the state was empty, and the user has not agreed to take over the VMs of its name. */
-  refusesTakeover: z.boolean().optional(),
+  /** The words of contract/consent.ts for the questions that the user has answered. */
+  consents: z.array(z.string()).optional(),
+  /** True: the stack is a copy, whose data goes with each host that leaves it. */
+  erasesCopy: z.boolean().optional(),
   /** Absent if the run has no plan of the program. */
   basis: planBasisSchema.optional(),
 });
@@ -61,7 +63,10 @@ export type ConfirmedLosses = z.infer<typeof confirmationSchema>;
 export const NOTHING_CONFIRMED: ConfirmedLosses = { removals: {}, wipes: {}, erasures: {} };
 
 /** A volume that is retained since the question is a smaller loss, and needs no new answer. */
-export const isClaimLossConfirmed = (
-  { claims = [] }: ConfirmedLosses,
+export function isClaimLossConfirmed(
+  confirmation: ConfirmedLosses | undefined,
   now: DeletedClaim,
-): boolean => claims.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));
+): boolean {
+  const claims = confirmation?.claims ?? [];
+  return claims.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));
+}

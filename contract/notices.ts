@@ -5,6 +5,7 @@
  */
 import { z } from "zod";
 import { planBasisSchema } from "./confirmation";
+import { questionSchema } from "./consent";
 import { claimLossSchema } from "./deletedClaims";
 import { fluxPlanSchema } from "./fluxPlan";
 import { fromJson, isJsonMap } from "./json";
@@ -139,8 +140,8 @@ const providerNotice = z.discriminatedUnion("kind", [
   }),
   // The first attempt to connect to a hypervisor has failed. The provider may try again.
   notice("silence", { host: z.string(), what: z.string() }),
-  // A hypervisor that is new to the state has VMs of this stack.
-  notice("takeover", { vms: z.array(z.string()) }),
+  // A step needs the user's consent.
+  notice("question", questionSchema.shape),
   // The identity of the image that the deletion of a volume removes.
   notice("image", { identity: z.string() }),
   // A part of what the program has based its plan on.

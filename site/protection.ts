@@ -4,8 +4,9 @@
  */
 import { posix } from "node:path";
 import { z } from "zod";
+import type { KeptBySite } from "../contract/keptBySite";
 import { VMS_DIRECTORY } from "../contract/names";
-import type { VmModel } from "./model";
+import type { SiteModel, VmModel } from "./model";
 
 export interface RecordedResource {
   urn: string;
@@ -68,6 +69,35 @@ export function findDeleteProtection(
     volumes: volumes.flatMap(({ vm, volume }) => namesOfVm(vm).map((as) => `${as}.${volume.name}`)),
     images,
     spared: [...new Set(spared)],
+  };
+}
+
+/** The VMs of one hypervisor that its erasure spares. */
+export function listSparedVms(vms: readonly VmModel[]): string[] {
+  const { spared } = findDeleteProtection(vms);
+  return vms.map(({ name }) => name).filter((name) => spared.includes(name));
+}
+
+/** What the site file alone keeps from a destroy. */
+export function listKeptBySite({ vms, hypervisors, onDestroy }: SiteModel): KeptBySite {
+  const protection = findDeleteProtection(vms);
+  const undeleted = vms.flatMap((vm) =>
+    vm.volumes
+      .filter(({ onDelete }) => onDelete !== "delete")
+      .flatMap(({ name }) => namesOfVm(vm).map((owner) => `${owner}.${name}`)),
+  );
+  const spared = hypervisors.flatMap(({ name, renamedFrom = name }) => {
+    const own = vms.filter(({ hypervisor }) => hypervisor === name);
+    const names = listSparedVms(own);
+    return [name, renamedFrom].map((host) => [host, names] as const);
+  });
+  return {
+    vms: protection.vms,
+    volumes: protection.volumes,
+    images: protection.images,
+    undeleted,
+    spared: Object.fromEntries(spared),
+    allowsErasure: onDestroy === "erase",
   };
 }
 

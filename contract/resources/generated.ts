@@ -335,6 +335,13 @@ export interface InputDescriptions extends Record<string, unknown> {
      * previous one. Default: none.
      */
     dataVolumes?: unknown;
+    /**
+     * The stack's repository in the bucket. A new cluster beside backups there needs consent.
+     * Empty: its address is unknown. Default: none.
+     */
+    backupRepository?: unknown;
+    /** The variables of restic for that repository, as JSON. Default: none. Secret. */
+    backupCredentials?: unknown;
   };
   K0sNode: {
     /** Name of the hypervisor in the provider's configuration. */
@@ -914,8 +921,9 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   K0sCluster: [
     "name", "endpoint", "virtualIp", "serviceAddresses", "retainVolumes", "needsBackups",
     "addressCheck", "sans", "podNetwork", "serviceNetwork", "nodeLocalLoadBalancing",
-    "caFingerprint", "maxUnavailable", "members", "taints", "dataVolumes", "founder", "kubeconfig",
-    "kubeconfigStatus", "unavailable", "outdated", "stopping", "ownership",
+    "caFingerprint", "maxUnavailable", "members", "taints", "dataVolumes", "backupRepository",
+    "backupCredentials", "founder", "kubeconfig", "kubeconfigStatus", "unavailable", "outdated",
+    "stopping", "ownership",
   ],
   K0sNode: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "hostName", "address", "role",

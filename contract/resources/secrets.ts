@@ -6,7 +6,7 @@ export const SECRET_PROPERTIES = {
   Backups: { secretInputs: ["password", "accessKey", "secretKey", "pingUrl"] },
   FluxHandOver: { secretInputs: ["secretObjects"] },
   GitSeed: { secretInputs: ["password", "webhook"] },
-  K0sCluster: { secretOutputs: ["kubeconfig"] },
+  K0sCluster: { secretInputs: ["backupCredentials"], secretOutputs: ["kubeconfig"] },
   MicroVm: { secretInputs: ["guestKey"] },
   Seed: { secretInputs: ["login"] },
   SiteBackup: { secretInputs: ["password", "accessKey", "secretKey"] },

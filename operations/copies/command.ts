@@ -9,7 +9,10 @@ import { ownCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { findStackSiteFile } from "../../site/stack";
-import { printAppAccess } from "../ending/ending";
+import { deploySite, showPlan } from "../deploy/deploy";
+import type { DeployedSite, PlanConsent, WholePlan } from "../deploy/deploy";
+import { endUp } from "../deploy/result";
+import type { EndingWords } from "../ending/verdict";
 import { CopyStackBackend, Locked } from "../lock/backend";
 import { kubeconfigInState, saveKubeconfig } from "../machines/kubeconfig";
 import { resolveStack } from "../pulumi/selection";
@@ -59,19 +62,15 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
       ? renewCopyLease(run, own, lease, checkout)
       : leaseFreeCopy(run, count, used, lease));
     terminal.note(describeCopyHolder(copy));
-    await runUp(run, copy);
+    const deployed = await deployCopy(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
-    const use =
-      kubeconfig === null ? "" : ` Use it: export KUBECONFIG=${printableShellWord(kubeconfig)}`;
-    const text = `${copy.stack} is up until ${lease.expires}.${use}`;
-    terminal.print(flags.json ? json({ ...summaryOf(copy), kubeconfig }) : text);
-    // Only a tree has Services with a command.
-    if (flags.json !== true && model.gitOps?.tree !== undefined) {
-      const stack = run.leases.backend.qualified(copy.stack);
-      await printAppAccess(terminal, { directory, stack });
-    }
-    return EXIT.done;
+    const words = describeLeasedCopy(copy, kubeconfig);
+    const ofCopy = { directory, stack: run.leases.backend.qualified(copy.stack) };
+    const output = flags.json ? withoutStdout(terminal) : terminal;
+    const code = await endUp(output, { ...deployed, flags: ofCopy, words });
+    if (flags.json) terminal.print(json({ ...summaryOf(copy), kubeconfig }));
+    return code;
   };
   return withRun(
     terminal,
@@ -147,10 +146,40 @@ async function copiesOf({ leases }: Pick<CopyRun, "leases">, holder: string) {
   return { own, others: all.filter((one) => one !== own) };
 }
 
-async function runUp({ leases, signal, terminal }: CopyRun, { stack, lease }: Held): Promise<void> {
+/** The stdout of `copy up` has only its result. */
+const withoutStdout = (terminal: Terminal): Terminal => ({
+  ...terminal,
+  print: (text) => terminal.note(text),
+});
+
+function describeLeasedCopy({ stack, lease }: Held, kubeconfig: string | null): EndingWords {
+  const good = `${stack} is up until ${lease.expires}.`;
+  const done = `${stack} is yours until ${lease.expires}`;
+  if (kubeconfig === null) return { good, done };
+  const file = printableShellWord(kubeconfig);
+  return {
+    good,
+    done: `${done}, with the kubeconfig ${file}`,
+    next: `Use it: export KUBECONFIG=${file}`,
+  };
+}
+
+/** The data of a copy is temporary, so each plan has consent. */
+async function deployCopy(run: CopyRun, { stack, lease }: Held): Promise<DeployedSite> {
+  const { leases, signal } = run;
   const { holder, expires } = lease;
-  const options = { lease: { holder, expires }, screen: terminal.screen };
-  if (await leases.backend.deploy(stack, "up", signal, options)) return;
+  const terminal = withoutStdout(run.terminal);
+  const getConsent = (plan: WholePlan): Promise<PlanConsent> => {
+    showPlan(terminal, plan);
+    signal.throwIfAborted();
+    return Promise.resolve({ ...plan.confirmation, erasesCopy: true });
+  };
+  const own = { settings: { lease: { holder, expires } }, command: "copy up HOLDER", getConsent };
+  const outcome = await leases.backend.withEngine(stack, signal, async (engine) => {
+    const result = await deploySite(terminal, { ...engine, ...own });
+    return { result, failure: result.state === "failed run" ? result.run.stderr : undefined };
+  });
+  if (outcome.state === "deployed") return outcome;
   throw new CliError(
     `${stack} did not come up; ${printableShellWord(holder)} keeps it until ${expires}`,
     EXIT.failed,

@@ -21,6 +21,7 @@ import { shortList } from "../../contract/plural";
 import type { StackObjects } from "../../provider/commands/erase";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
+import { runPulumiWithProgress } from "../plan/progress/engine";
 import { readProjectName } from "../pulumi/config";
 import { parseDeployment } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
@@ -52,7 +53,7 @@ export async function eraseHeldCopy(
   copy: Held,
   { keepsNumber = false } = {},
 ): Promise<void> {
-  const { terminal, leases, signal } = run;
+  const { terminal, leases } = run;
   const { backend } = leases;
   const { stack } = copy;
   await backend.requireIdle(stack);
@@ -67,9 +68,7 @@ export async function eraseHeldCopy(
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
     const targets = resources.filter(({ urn }) => isUserResourceUrn(urn));
-    const args = ["--refresh=false", "--target-dependents"];
-    args.push(...targets.map(({ urn }) => `--target=${urn}`));
-    if (targets.length > 0 && !(await backend.deploy(stack, "destroy", signal, { args }))) {
+    if (targets.length > 0 && !(await destroyResources(run, stack, targets))) {
       const remedy =
         "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
@@ -83,6 +82,22 @@ export async function eraseHeldCopy(
   if (!keepsNumber) return backend.remove(stack);
   const deployment = { ...state.deployment, resources: [], pending_operations: [] };
   await backend.import(stack, JSON.stringify({ ...state, deployment }));
+}
+
+/** Whether Pulumi has destroyed these resources, and those that depend on them. */
+function destroyResources(
+  { leases, signal }: CopyRun,
+  stack: string,
+  targets: readonly RecordedResource[],
+): Promise<boolean> {
+  const options = ["--refresh=false", "--target-dependents"];
+  options.push(...targets.map(({ urn }) => `--target=${urn}`));
+  return leases.backend.withEngine(stack, signal, async (engine) => {
+    const run = { ...engine, args: [...options, ...engine.args] };
+    const { code, stderr } = await runPulumiWithProgress(undefined, { command: "destroy" }, run);
+    process.stderr.write(stderr);
+    return code === 0 ? { result: true } : { result: false, failure: stderr };
+  });
 }
 
 /** The site of a copy protects nothing, but the user's program or `pulumi state protect` can. */

@@ -9,25 +9,16 @@ import { withJobLock } from "../lock/jobLock";
 import type { JobLockFlags } from "../lock/jobLock";
 import { claimEntryKey, diffReviewedPlan } from "../plan/hash";
 import type { PlanHash } from "../plan/hash";
-import { askToTakeOverVms, allowVmTakeover } from "../plan/takeover";
 import type { OnPulumiStart } from "../pulumi/runner";
-import { refuseLockedStack } from "../pulumi/stackLock";
-import { watchState } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
-import { makePreviewReport } from "./preview";
+import { deploySite, isPlanEmpty, showPlan } from "./deploy";
+import type { PlanConsent, WholePlan } from "./deploy";
 import type { Reported } from "./preview";
-import {
-  applyPlan,
-  endAfterFailedPreview,
-  askToApplyPlan,
-  isPlanEmpty,
-  showPlanOrRefuse,
-  takeBaselineOfPlan,
-  checkPlanAgainstBackups,
-} from "./up";
+import { askForConsent, askToApplyPlan } from "./questions";
+import { endStoppedUp, endUp } from "./result";
 
 export interface ApplyFlags extends JobLockFlags {
   /** The reviewed hash, instead of the one of a comment. */
@@ -79,31 +70,31 @@ async function applyReviewed(
   args: readonly string[],
   onStart: OnPulumiStart | undefined,
 ): Promise<ExitCode> {
-  const requireSameState = await watchState(flags, "apply");
   if (flags.hash === undefined) await refuseOutdatedRun(terminal, flags.account);
-  await refuseLockedStack(flags);
-  const now = await makePreviewReport(terminal, flags, args, ownCommand("apply"));
-  showPlanOrRefuse(terminal, now, now.run.hash);
-  if (now.hash === undefined) return endAfterFailedPreview(terminal, now);
-  await checkPlanAgainstBackups(terminal, flags, now.model);
-  const takesOver = now.model.takenOverVms !== undefined;
+  const getConsent = async (plan: WholePlan): Promise<PlanConsent> => {
+    showPlan(terminal, plan, plan.run.hash);
+    return (await isReviewed(terminal, flags, plan)) ? plan.confirmation : "declined";
+  };
+  const deployment = { ...flags, args, command: "apply", getConsent, onStart };
+  const outcome = await deploySite(terminal, deployment);
+  if (outcome.state !== "deployed") return endStoppedUp(terminal, outcome);
+  return endUp(terminal, { ...outcome, flags });
+}
+
+/** The hash covers each case that needs consent, so its review answers those questions too. */
+async function isReviewed(terminal: Terminal, flags: ApplyFlags, now: WholePlan): Promise<boolean> {
   if (isPlanEmpty(now)) {
-    terminal.note("There is nothing to review. The run records new stack outputs and aliases.");
-  } else if (isReviewedHere(flags)) {
-    if (takesOver && !(await askToTakeOverVms(terminal, now.model, true))) return EXIT.notReviewed;
-    if (!(await askToApplyPlan(terminal, now, PASS_HASH))) return EXIT.notReviewed;
-  } else {
-    const reviewed = await findReview(terminal, flags, now);
-    if (!isSamePlan(reviewed.hash, now.hash.hash)) {
-      terminal.print(differenceText(reviewed, now.hash, now));
-      return EXIT.notReviewed;
-    }
-    terminal.note(`The plan is the one of ${reviewed.place}.`);
+    terminal.note("There is nothing to review.");
+    return true;
   }
-  if (takesOver) now.confirmation = allowVmTakeover(now.confirmation);
-  const before = await takeBaselineOfPlan(terminal, flags, now);
-  await requireSameState();
-  return applyPlan(terminal, { ...flags, args, onStart }, now, before);
+  if (isReviewedHere(flags)) {
+    return (await askForConsent(terminal, now)) && askToApplyPlan(terminal, now, PASS_HASH);
+  }
+  const reviewed = await findReview(terminal, flags, now);
+  const isSame = isSamePlan(reviewed.hash, now.hash.hash);
+  if (isSame) terminal.note(`The plan is the one of ${reviewed.place}.`);
+  else terminal.print(differenceText(reviewed, now.hash, now));
+  return isSame;
 }
 
 /** True if nothing names a reviewed plan, and no workflow runs this command. */

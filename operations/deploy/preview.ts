@@ -41,7 +41,9 @@ export interface PreviewFlags extends StackFlags {
   json: boolean;
 }
 
-export interface Reported extends PreviewResult {
+export type Reported = PreviewResult & PreviewRun;
+
+interface PreviewRun {
   run: RunInfo;
   /** `PROJECT/STACK`. */
   stack: string;
@@ -145,7 +147,7 @@ export async function previewCommand(
 ): Promise<ExitCode> {
   const workflow = readCiWorkflowRun(process.env);
   const reported = await makePreviewReport(terminal, flags, args, ownCommand("preview"));
-  const { model, run, hash, typeWarnings = [] } = reported;
+  const { model, run, typeWarnings = [] } = reported;
   const summary = formatPlanSummary(model, run, terminal);
   // The reader of a comment or of JSON has not seen the terminal.
   model.warnings.unshift(
@@ -155,7 +157,7 @@ export async function previewCommand(
   if (flags.out !== undefined) writeFiles(terminal, flags.out, reported);
   if (workflow.summaryFile !== undefined) appendSummary(terminal, workflow.summaryFile, reported);
   if (flags.comment) await publish(terminal, flags, reported);
-  return hash === undefined ? exitCodeOfFailedPreview(model) : EXIT.done;
+  return reported.state === "failed" ? exitCodeOfFailedPreview(model) : EXIT.done;
 }
 
 export const exitCodeOfFailedPreview = ({ problems }: PreviewModel): ExitCode =>

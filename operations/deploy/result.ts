@@ -1,45 +1,66 @@
-/** What `up` and `apply` tell the ending: the effects of their plan, and the next step. */
+/** What a deployment tells the ending: the effects of their plan, and the next step. */
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
-import type { Baseline, OpenSite } from "../ending/baseline";
+import type { OpenSite } from "../ending/baseline";
 import { openSiteAndEnd } from "../ending/ending";
 import type { Ending } from "../ending/ending";
+import type { EndingWords } from "../ending/verdict";
 import { webCommandsInState } from "../ending/web";
 import { hideSecretsInFindings } from "../plan/build";
 import type { PreviewModel } from "../plan/model";
 import { parseObservationNotices } from "../plan/notices";
+import { UP_WITHOUT_OFFLINE_HOSTS } from "../plan/offHosts";
 import { isFindingInMessage } from "../plan/report/findings";
 import { machinesWithEffect } from "../plan/report/overview";
+import { hasUnconfirmedLoss } from "../pulumi/confirmation";
 import { listPlannedSteps } from "../pulumi/events";
 import { isResource, selectResources } from "../pulumi/resources";
-import type { StackState } from "../stack/state";
 import type { RunObservations } from "../status/afterRun";
 import { cliCommandForStack } from "../terminal/advice";
+import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { copyLoneBackups } from "./backupCopies";
+import type { DeployedSite, StoppedDeployment } from "./deploy";
 import { listPlannedEffects } from "./effects";
-import type { Reported } from "./preview";
+import { exitCodeOfFailedPreview } from "./preview";
 import { doubtAboutRepository, findRepositoryLack } from "./repository";
 
-/** An `up` that has succeeded. */
-export interface FinishedUp {
+/** A deployment that has succeeded. */
+export interface FinishedUp extends DeployedSite {
   flags: StackFlags;
-  plan: Reported;
-  run: Pick<Reported, "events" | "notices">;
-  before: Baseline | "unchanged";
-  /** The state after the run, if it is known. */
-  state?: StackState | undefined;
+  /** Default: those of `up`. */
+  words?: EndingWords;
+}
+
+/** Says how to go on. `isStep`: the command of which this run is a step names itself. */
+export function endStoppedUp(
+  terminal: Terminal,
+  stopped: StoppedDeployment,
+  isStep = false,
+): ExitCode {
+  if (stopped.state === "declined") return EXIT.notReviewed;
+  if (stopped.state === "failed preview") {
+    const { model, offHosts } = stopped.plan;
+    terminal.note("Nothing was changed: the preview failed.");
+    if (offHosts.length > 0)
+      terminal.note(`To go on without ${list(offHosts)} in one run: ${UP_WITHOUT_OFFLINE_HOSTS}`);
+    return exitCodeOfFailedPreview(model);
+  }
+  const { isCancelled, notices } = stopped.run;
+  const next = isStep ? "" : ` Continue with: ${ownCommand("up")}`;
+  if (isCancelled === true) terminal.note(`Cancelled. The state has the completed steps.${next}`);
+  return hasUnconfirmedLoss(notices) ? EXIT.notReviewed : EXIT.failed;
 }
 
 export function endUp(terminal: Terminal, up: FinishedUp): Promise<ExitCode> {
-  const { flags, plan, run, before, state } = up;
+  const { flags, plan, run, before, recorded: state } = up;
   const { model, stack, leftOut } = plan;
   const isUnchanged = before === "unchanged";
   const observed = parseObservationNotices(isUnchanged ? plan.notices : run.notices);
   const ending: Ending = {
-    words: {
+    words: up.words ?? {
       good: `${stack} is deployed.`,
       done: `The plan is applied to ${stack}`,
       next: `Next: ${cliCommandForStack(flags, nextCommand(model, run.events))}`,

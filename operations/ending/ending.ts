@@ -4,7 +4,7 @@
  */
 import { takeReading } from "../../base/reading";
 import { selectResources } from "../pulumi/resources";
-import { readRecordedState, readStackState } from "../stack/state";
+import { readRecordedState } from "../stack/state";
 import { observeAfterRun, tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
 import type { StackFinding } from "../status/findings/finding";
@@ -23,7 +23,6 @@ import type { AppCheck, Inspection } from "./inspection";
 import { findMembersDown } from "./members";
 import { formatEndingVerdict } from "./verdict";
 import type { EndingWords } from "./verdict";
-import { webCommandsInState } from "./web";
 
 export interface Ending extends AppCheck {
   words: EndingWords;
@@ -108,23 +107,6 @@ export async function openSiteAndEnd(
   return withOpenSite(terminal, flags, withHostsLeftOut(reading.value, leftOut), async (site) =>
     endCommand(site, { ...ending, ...(await complete?.(site)) }),
   );
-}
-
-/** For a temporary cluster, which has no verdict: waits for its apps, and shows their commands. */
-export async function printAppAccess(terminal: Terminal, flags: StackFlags): Promise<void> {
-  const reading = await takeReading("the state", readStackState(terminal, flags));
-  if (!reading.isRead) {
-    terminal.print(formatStackFinding(asUnchecked(reading), terminal));
-    return;
-  }
-  const state = reading.value;
-  const web = webCommandsInState(state);
-  if (Object.keys(web).length === 0) return;
-  const { access, others } = await withOpenSite(terminal, flags, state, (site) =>
-    inspectApps(site, { before: "unchanged", planned: { changed: [] }, web }),
-  );
-  for (const line of access) terminal.print(line);
-  for (const one of others) terminal.print(formatStackFinding(one, terminal));
 }
 
 function printEnding(

@@ -105,7 +105,7 @@ async function requireUnprotected(terminal: Terminal, flags: DestroyFlags, state
   const site = await readProtectingSite(terminal, flags, state);
   const protection = findStackProtection(site, state);
   refuseProtected(state, protection);
-  if (!flags.erase && site !== undefined) refuseLossAgainstSite(state, site);
+  if (site !== undefined) refuseLossAgainstSite(state, site, flags.erase);
   return { site, protection };
 }
 

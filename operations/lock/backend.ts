@@ -18,18 +18,17 @@ import type { Finished } from "../../base/process";
 import { findProjectFile, shownPath } from "../../base/project";
 import { PollAgain, poll, retry } from "../../base/wait";
 import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
-import { runPulumiWithProgress } from "../plan/progress/engine";
-import type { EngineRun, RunSettings } from "../pulumi/engine";
+import type { EngineRun } from "../pulumi/engine";
 import { startPulumi } from "../pulumi/runner";
 import { readBackendUrl, exportCommand } from "../pulumi/stacks";
-import type { TtyScreen } from "../terminal/display";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import type { LockWatchdog } from "./watchdog";
 
 /** Pulumi has met the lock of another run, or one that was just written or removed. */
-const CONTENDED = /\.pulumi\/locks\/|(error|create stack): unexpected end of JSON input/;
+const CONTENDED =
+  /\.pulumi\/locks\/|is currently locked|(error|create stack): unexpected end of JSON input/;
 /** The same in an object store. Pulumi 3.259's `up` prints its error without the lock's name. */
 const CONTENDED_OBJECT = /^error: 2 errors occurred:\n.*(StatusCode: 409,|\n +2\) NotFound$)/m;
 const MISSING = /no stack named/;
@@ -79,15 +78,10 @@ export class Locked extends CliError {
   }
 }
 
-interface CopyDeployment extends Pick<RunSettings, "lease"> {
-  args?: readonly string[];
-  screen?: TtyScreen | undefined;
-}
-
 export class CopyStackBackend {
   /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
   readonly watchdogs = new Set<LockWatchdog>();
-  /** The holders' locks that this command has. `deploy` records its process on them. */
+  /** The holders' locks that this command has. `withEngine` records its process on them. */
   readonly heldLocks = new Set<string>();
 
   private constructor(
@@ -248,37 +242,40 @@ export class CopyStackBackend {
   }
 
   /**
-   * Runs `up` or `destroy` for a copy in the checkout, with the configuration of the base stack. It
-   * retries while the stack is locked, and then throws Locked. The progress goes to stderr. False
-   * if it fails or is cancelled.
+   * Lets `work` run the engine for a copy in the checkout, with the configuration of the base
+   * stack. It retries while the stack is locked, and then throws Locked. `work` returns its result,
+   * and the engine's stderr after a failure.
    */
-  deploy(
+  withEngine<T>(
     stack: string,
-    command: "up" | "destroy",
     signal: AbortSignal,
-    { args = [], lease, screen }: CopyDeployment = {},
-  ): Promise<boolean> {
-    let engine: StackLockOwner | undefined;
-    let recorded: Promise<unknown> = Promise.resolve();
+    work: (run: EngineRun) => Promise<{ result: T; failure?: string | undefined }>,
+  ): Promise<T> {
+    let cleanUp = (): Promise<void> => Promise.resolve();
     const run: EngineRun = {
       directory: this.directory,
       stack: this.qualified(stack),
-      args: [...args, `--config-file=${this.configure(stack).file}`],
-      settings: { lease },
+      args: [`--config-file=${this.configure(stack).file}`],
       onStart: (child) => {
         this.watch(child);
-        ({ engine, recorded } = this.record(child));
+        const { engine, recorded } = this.record(child);
+        cleanUp = async () => {
+          await recorded;
+          // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
+          if (child.signalCode === "SIGKILL") await this.cancelLockOf(stack, engine);
+        };
       },
     };
     return poll(PACE, async () => {
-      if (signal.aborted) return false;
-      const running = runPulumiWithProgress(screen, { command }, run);
-      const { code, signal: endedBy, stderr } = await running.finally(() => recorded);
-      // If only Pulumi is killed, for example for lack of memory, its lock would outlast ours.
-      if (endedBy === "SIGKILL") await this.cancelLockOf(stack, engine);
-      if (code !== 0 && isContended(stderr)) return contended(stack, stderr);
-      process.stderr.write(stderr);
-      return code === 0;
+      signal.throwIfAborted();
+      try {
+        const { result, failure = "" } = await work(run).finally(() => cleanUp());
+        return isContended(failure) ? contended(stack, failure) : result;
+      } catch (error) {
+        const isRetried = error instanceof CliError && !(error instanceof Locked);
+        if (isRetried && isContended(error.message)) return contended(stack, error.message);
+        throw error;
+      }
     });
   }
 

@@ -3,6 +3,7 @@ import { z } from "zod";
 import { hostNameNow } from "../../base/configSchema";
 import { parseUrn } from "../../base/urn";
 import type { ConfirmedLosses } from "../../contract/confirmation";
+import type { ConsentQuestion } from "../../contract/consent";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, fluxPlanLines } from "../../contract/fluxPlanText";
 import { parseJson } from "../../contract/json";
@@ -40,12 +41,15 @@ import {
   collectPreviewWarnings,
   withoutEffectsOfDeadHosts,
 } from "./problems";
-import { startsWithoutState } from "./takeover";
 
-export interface PreviewResult {
+/** A failed preview has no hash, because it cannot be reviewed or applied. */
+export type PreviewResult = PreviewFindings &
+  ({ state: "whole"; hash: PlanHash } | { state: "failed"; hash?: undefined });
+
+interface PreviewFindings {
   model: PreviewModel;
-  /** Undefined if the plan is not whole: it cannot be reviewed. */
-  hash: PlanHash | undefined;
+  /** The cases to which the user must agree, besides the plan as a whole. */
+  questions: ConsentQuestion[];
   /** What an `up` of this plan may lose. */
   confirmation: ConfirmedLosses;
   /** The hypervisors that block the plan, because they do not answer. */
@@ -71,8 +75,8 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
   const losses = isWhole ? hostLossesOfPlan(log.steps, announced) : [];
   const kept = listKeptVolumes(log.steps);
   const addOns = newAddOns(log.steps);
-  const isFirst = startsWithoutState(log.steps);
-  const { takenOverVms } = notices;
+  const { questions } = notices;
+  const takenOverVms = [...new Set(questions.flatMap(({ vms = [] }) => vms))].sort();
   const model: PreviewModel = {
     stack: stackOf(log),
     isWhole,
@@ -92,21 +96,21 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
-    ...(isFirst && takenOverVms.length > 0 && { takenOverVms }),
+    ...(takenOverVms.length > 0 && { takenOverVms }),
     drift: findDrift(withoutHosts(log, recording.leftOut), isWhole),
     changes: listResourceChanges(log.steps),
     unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
   };
-  return {
+  const findings: PreviewFindings = {
     model: redactTexts(withoutEffectsOfDeadHosts(model), reader),
-    hash: isWhole ? planHash(log.steps, notices.flux, notices.claimLosses) : undefined,
-    confirmation: {
-      ...confirmationOfPlan(log.steps, recording.notices),
-      ...(isFirst && { refusesTakeover: true }),
-    },
+    questions,
+    confirmation: confirmationOfPlan(log.steps, recording.notices),
     offHosts: blockingHosts(problems, notices.failures),
     refusals: notices.refusals,
   };
+  if (!isWhole) return { ...findings, state: "failed" };
+  const hash = planHash(log.steps, notices.flux, notices.claimLosses, questions);
+  return { ...findings, state: "whole", hash };
 }
 
 /** The changes that wait for a host look like drift, although nothing was read there. */

@@ -22,12 +22,14 @@ export function confirmationOfPlan(steps: readonly EngineStep[], text: string): 
     )
     .map(({ urn, after }) => [urn, valueText(after?.inputs.wipe)] as const);
   const claims = notices("claimLoss").map(({ loss }) => loss);
+  const consents = notices("question").map(({ word }) => word);
   const parts = notices("basis");
   return {
     removals: Object.fromEntries(removals),
     wipes: Object.fromEntries(wipes),
     erasures: {},
     ...(claims.length > 0 && { claims }),
+    ...(consents.length > 0 && { consents }),
     basis: mergeBasis(parts, steps),
   };
 }

@@ -1,8 +1,9 @@
 /**
  * The canonical hash of a plan. Equal plans have the same hash on any machine and at any time. It
  * covers URNs, operations, changed paths, their new values, the data that a push makes Flux delete,
- * and the PVCs that go with their pods. Secrets are included as a keyed hash. It does not cover
- * drift, times, messages, or differences between checkouts with the same content.
+ * the PVCs that go with their pods, and each case that needs consent. Secrets are included as a
+ * keyed hash. It does not cover drift, times, messages, or differences between checkouts with the
+ * same content.
  * docs/design.md#reviewed-plans explains why. Pure.
  */
 import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
@@ -34,7 +35,7 @@ const VERSION = "2";
 /** Inputs that decide only about a warning or a refusal. Plans of older releases lack them. */
 const WARNING_INPUTS: { [T in ResourceType]?: ResourceProperty<T>[] } = {
   Hypervisor: ["memoryLimitMiB", "stoppedVms", "virtualIp"],
-  K0sCluster: ["dataVolumes"],
+  K0sCluster: ["dataVolumes", "backupRepository", "backupCredentials"],
   K0sNode: ["nameservers", "mounts"],
 };
 
@@ -48,11 +49,13 @@ export function planHash(
   steps: readonly EngineStep[],
   flux: readonly Notice<"flux">[],
   claims: readonly DeletedClaim[] = [],
+  questions: readonly Notice<"question">[] = [],
 ): PlanHash {
   const lines = steps
     .flatMap((step) => {
       const what = whatHappens(step);
-      return what === undefined ? [] : [[step.urn, what] as const];
+      const words = questions.filter(({ urn }) => urn === step.urn).map(({ word }) => word);
+      return what === undefined ? [] : [[step.urn, [what, ...words].join(" ")] as const];
     })
     .concat(flux.flatMap(lossesOf), claims.map(lossOfClaim))
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));

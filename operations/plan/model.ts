@@ -35,7 +35,7 @@ export interface PreviewModel {
   losses?: PlannedHostLoss[];
   /** The claims whose volume the `up` retains. Absent if there are none. */
   uncoveredClaims?: string[];
-  /** The VMs that an empty state takes over. Absent if there are none. */
+  /** The VMs that the state lacks, and takes over. Absent if there are none. */
   takenOverVms?: string[];
   drift: Drift[];
   changes: ResourceChange[];

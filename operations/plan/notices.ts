@@ -24,8 +24,8 @@ export interface RunNotices {
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly Notice<"flux">[];
   findings: ReadonlyMap<string, HostLeftoverKind>;
-  /** The VMs of this stack on hypervisors that are new to the state. */
-  takenOverVms: string[];
+  /** The last question of each resource. */
+  questions: Notice<"question">[];
   refusals: string[];
   /** The notices that could not be read, in words. */
   unreadable: string[];
@@ -51,7 +51,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     claimLosses: distinctClaimLosses(notices("claimLoss").map(({ loss }) => loss)),
     flux: lastByUrn(notices("flux")),
     findings: new Map(notices("found").map(({ urn, found }) => [urn, found])),
-    takenOverVms: [...new Set(notices("takeover").flatMap(({ vms }) => vms))].sort(),
+    questions: lastByUrn(notices("question")),
     refusals: notices("refusal").map(({ what }) => what),
     unreadable: [...new Set(notices("unreadable").map(({ what }) => what))],
   };

@@ -113,6 +113,8 @@ export function listResourceChanges(steps: readonly EngineStep[]): ResourceChang
       const paths = changedStepValues(step)
         // It repeats what the volumes show.
         .filter(({ path }) => !path.startsWith("dataVolumes"))
+        // `Backups` shows a change of the bucket.
+        .filter(({ path }) => !["backupRepository", "backupCredentials"].includes(path))
         // The model has them in `uncoveredClaims`, and they are no drift.
         .filter(({ isIntended }) => isIntended || !isResource(step, "VolumeRetention"))
         // The digest of the repository's files tells a reader nothing.

@@ -10,10 +10,16 @@ import type { Finished } from "../../base/process";
 import { pause } from "../../base/wait";
 import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import type { ConfirmedLosses } from "../../contract/confirmation";
+import { ASKS_ENV } from "../../contract/consent";
 import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../contract/copies";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import { readNotices, DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
-import { CLAIMS_PENDING_ENV, LOCK_HOLDER_ENV, MACHINES_ONLY_ENV } from "../../contract/recovery";
+import {
+  CLAIMS_PENDING_ENV,
+  LOCK_HOLDER_ENV,
+  MACHINES_ONLY_ENV,
+  RECOVERY_ENV,
+} from "../../contract/recovery";
 import { followAdviceFile } from "../terminal/advice";
 import { forwardSignals } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
@@ -31,6 +37,8 @@ export interface RunSettings {
   isMachinesOnly?: boolean;
   /** Some claims get their data later, so Flux's health checks may fail. */
   areClaimsPending?: boolean;
+  /** The run belongs to a recovery, whose plan has considered the backups. */
+  isRecovery?: boolean;
   /** The command that holds the cluster's lock. The run shares it. */
   lockHolder?: string | undefined;
   /** Of a copy of the site. */
@@ -150,7 +158,8 @@ function engineVariables(
   directory: string,
   isPreview: boolean,
 ): NodeJS.ProcessEnv {
-  const { adoptsObjects, isMachinesOnly, areClaimsPending, lockHolder, lease } = settings;
+  const { adoptsObjects, isMachinesOnly, areClaimsPending, isRecovery, lockHolder, lease } =
+    settings;
   return {
     ...withoutEngineProxy(process.env),
     TMPDIR: directory,
@@ -161,10 +170,12 @@ function engineVariables(
     [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
     // The survey of an `up` comes after its changes, from the command itself.
     ...(isPreview && { [DATA_SURVEY_ENV]: "1" }),
+    ...(isPreview && { [ASKS_ENV]: "1" }),
     ...(confirmation && writeLossConfirmation(directory, confirmation)),
     ...(adoptsObjects && { [ADOPT_OBJECTS_ENV]: "1" }),
     ...(isMachinesOnly && { [MACHINES_ONLY_ENV]: "true" }),
     ...(areClaimsPending && { [CLAIMS_PENDING_ENV]: "1" }),
+    ...(isRecovery && { [RECOVERY_ENV]: "1" }),
     ...(lockHolder && { [LOCK_HOLDER_ENV]: lockHolder }),
     ...(lease && { [COPY_HOLDER_ENV]: lease.holder, [COPY_EXPIRES_ENV]: lease.expires }),
   };

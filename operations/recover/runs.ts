@@ -4,11 +4,10 @@ import { ownCommand } from "../../contract/commands";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { shortList } from "../../contract/plural";
 import type { RecoveryRecord } from "../../contract/recovery";
-import { makePreviewReport } from "../deploy/preview";
+import { deploySite, isPlanEmpty } from "../deploy/deploy";
+import type { PlanConsent, WholePlan } from "../deploy/deploy";
 import type { Reported } from "../deploy/preview";
-import { runPlan, isPlanEmpty, showPlanOrRefuse } from "../deploy/up";
 import { lostData } from "../plan/report/overview";
-import { allowVmTakeover } from "../plan/takeover";
 import type { RunSettings } from "../pulumi/engine";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { urnLabel } from "../pulumi/urn";
@@ -33,24 +32,33 @@ export async function runRecoveryUp(
   args: readonly string[] = [],
 ): Promise<"changed" | "unchanged"> {
   const { terminal, flags, signal, lockHolder, record, onStart } = recovery;
-  const target = { ...flags, settings: { ...settings, lockHolder } };
+  const getConsent = async (plan: WholePlan): Promise<PlanConsent> => {
+    await requireSameSite(recovery);
+    if (isPlanEmpty(plan)) return "needless";
+    // A restored cluster has objects that later commits have removed. Their volumes are retained.
+    const mayPrune = record.isClusterReplaced;
+    refuseUnlistedLosses(plan, mayPrune);
+    signal.throwIfAborted();
+    return plan.confirmation;
+  };
   signal.throwIfAborted();
-  const plan = await makePreviewReport(terminal, target, args, ownCommand("recover"));
-  await requireSameSite(recovery);
-  if (plan.hash === undefined || plan.refusals.length > 0) {
-    showPlanOrRefuse(terminal, plan, "");
+  const outcome = await deploySite(terminal, {
+    ...flags,
+    settings: { ...settings, isRecovery: true, lockHolder },
+    args,
+    command: "recover",
+    getConsent,
+    isStep: true,
+    onStart,
+  });
+  if (outcome.state === "failed preview") {
     throw new CliError("the recovery has stopped at this preview", EXIT.blocked, CONTINUE_RECOVERY);
   }
-  if (isPlanEmpty(plan)) return "unchanged";
-  // A restored cluster has objects that later commits have removed. Their volumes are retained.
-  const mayPrune = record.isClusterReplaced;
-  refuseUnlistedLosses(plan, mayPrune);
-
-  signal.throwIfAborted();
-  const allowed = { ...plan, confirmation: allowVmTakeover(plan.confirmation) };
-  const { exitCode } = await runPlan(terminal, { ...target, args, onStart }, allowed);
-  if (exitCode === 0) return plan.model.changes.length > 0 ? "changed" : "unchanged";
-  throw new CliError("the recovery has stopped", EXIT.failed, CONTINUE_RECOVERY);
+  if (outcome.state !== "deployed") {
+    throw new CliError("the recovery has stopped", EXIT.failed, CONTINUE_RECOVERY);
+  }
+  const { plan } = outcome;
+  return isPlanEmpty(plan) || plan.model.changes.length === 0 ? "unchanged" : "changed";
 }
 
 export async function requireSameSite({ terminal, flags, model }: SiteAccess): Promise<void> {

@@ -106,7 +106,7 @@ function collectClaimLosses(context: Context, losses: ClaimLoss[]): Context {
       if (!isLoss) context.log.warning(urn, text);
     },
   };
-  return { ...context, log };
+  return { ...context, log, isAsking: true };
 }
 
 /**

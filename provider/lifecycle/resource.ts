@@ -24,6 +24,8 @@ export interface Context extends ReadContext {
   hasProgram?: boolean;
   /** The only losses that this call may cause. Absent: Pulumi runs without the CLI. */
   confirmation?: ConfirmedLosses | undefined;
+  /** Only in a plan: its command asks the user about each loss, before it changes anything. */
+  isAsking?: boolean;
   /** The user's project. Only `status` sets it: it reads without a plan, and records nothing. */
   project?: string;
   /** Only the command `restart` sets it: the member restarts with what its host has installed. */

@@ -7,6 +7,7 @@ import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
+import { ASKS_ENV } from "../../contract/consent";
 import { parseUrn } from "../../base/urn";
 import { addStackToErrorAdvice } from "./advisedError";
 import { proxyKubeDryRun, protectManagedFields } from "./askCluster";
@@ -16,6 +17,7 @@ import { withItems } from "../../base/diff";
 import type { PropertyChangeKind, PathChanges } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, errorText } from "../../base/errors";
 import { markLeftOutHosts } from "../lifecycle/closedHosts";
+import { DestroyGuard, readDestroyArguments } from "../lifecycle/destroyGuard";
 import { HostPool } from "../lifecycle/pool";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
 import { toEngineText } from "../../base/printable";
@@ -50,6 +52,8 @@ export class ProviderServer {
   private pool: HostPool | undefined;
   private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
+  private readonly isDestroy = readDestroyArguments() !== undefined;
+  private readonly destroyGuard = new DestroyGuard(process.cwd());
 
   constructor(
     private readonly log: EngineLog,
@@ -176,6 +180,8 @@ export class ProviderServer {
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
     this.noteCluster(message.getUrn(), inputs);
+    // The refresh is the only call of a destroy that precedes all deletions, also in its preview.
+    if (this.isDestroy) await this.guardDestroy(context, inputs);
     const reading = resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
@@ -219,8 +225,15 @@ export class ProviderServer {
     }
     const context = this.context(message, resource, false);
     const state = properties("properties") ?? {};
-    await resource.remove({ ...context, hasProgram: this.registered.hasAny() }, inputs, state);
+    const hasProgram = this.registered.hasAny();
+    if (!hasProgram) await this.guardDestroy(context, inputs);
+    await resource.remove({ ...context, hasProgram }, inputs, state);
     return new Empty();
+  }
+
+  /** Our commands have compared their confirmation with the site already. */
+  private async guardDestroy(context: Context, inputs: WireMap): Promise<void> {
+    if (readConfirmation() === undefined) await this.destroyGuard.check(context, inputs);
   }
 
   private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {
@@ -254,6 +267,7 @@ export class ProviderServer {
       pool: this.pool,
       log: this.log,
       confirmation: readsOnly ? undefined : readConfirmation(),
+      isAsking: readsOnly && process.env[ASKS_ENV] === "1",
     };
   }
 }

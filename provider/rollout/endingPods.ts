@@ -23,7 +23,7 @@ import type { TargetNode } from "./placement";
 import { checkReplacements } from "./replacements";
 import type { ReplacementFinding } from "./replacements";
 
-/** A call that may cause only the confirmed losses. Absent: Pulumi runs without the CLI. */
+/** A call that may cause only the confirmed losses. Plain Pulumi has confirmed none. */
 export type ConfirmedCall = Call & { confirmation?: ConfirmedLosses | undefined };
 
 /** Nodes whose pods end together. At a shutdown, the kubelet ends all that a drain has left. */
@@ -73,7 +73,6 @@ export async function requireConfirmedClaimLosses(
   api: Pick<KubeApi, "listPods" | "listDeletedClaims">,
   shutdown: NodeShutdown,
 ): Promise<void> {
-  if (confirmation === undefined) return;
   const losses = await findClaimLosses(api, shutdown);
   const unlisted = losses.filter((one) => !isClaimLossConfirmed(confirmation, one));
   if (unlisted.length > 0) throw unconfirmedClaimLosses(unlisted);

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { makeOwnershipRecord } from "../../base/ownership";
 import type { WireMap } from "../../base/wire";
 import { CONFIRMATION_FILE_ENV, NOTHING_CONFIRMED } from "../../contract/confirmation";
+import { ASKS_ENV, CONSENT_ENV } from "../../contract/consent";
 import { NOTICES_FILE_ENV } from "../../contract/notices";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
@@ -60,40 +61,54 @@ test("the first stack claims the host; preview and up of a second stack name it"
   });
 });
 
-test("a stack without a state warns before it takes over VMs of its name", async () => {
-  const inputs = await inputsOf(lab);
-  mkdirSync(box.path("state/vms"));
-  for (const [name, stack] of Object.entries({ kc1: "lab", kw1: "lab", other: "prod" })) {
-    const record = makeOwnershipRecord(urnOf(stack, "MicroVm"), {});
-    writeFileSync(box.path(`state/vms/${name}.json`), `${record}\n`);
-  }
-  await lab.create("Hypervisor", inputs, true);
-  expect(await lab.logged("takes them over")).toContain(
-    "VMs of stack lab of project site are there: kc1, kw1.",
-  );
-  expect(await lab.logged("takes them over")).toContain("another backend, use that one");
+describe.each([false, true])("a state that lacks the host (shared: %s)", (shared) => {
+  const wants = ["kc1", "kw1"].map((name) => ({ name, memoryMiB: 1 }));
 
-  // Through the CLI, the run needs the user's agreement.
-  const [confirmation, notices] = [box.path("confirmation"), box.path("notices")];
-  const bound = await ProviderProcess.start({
-    [CONFIRMATION_FILE_ENV]: confirmation,
-    [NOTICES_FILE_ENV]: notices,
+  beforeEach(() => {
+    mkdirSync(box.path("state/vms"));
+    for (const [name, stack] of Object.entries({ kc1: "lab", old: "lab", other: "prod" })) {
+      const record = makeOwnershipRecord(urnOf(stack, "MicroVm"), {});
+      writeFileSync(box.path(`state/vms/${name}.json`), `${record}\n`);
+    }
   });
-  const create = (refusesTakeover: boolean) => {
-    writeFileSync(confirmation, JSON.stringify({ ...NOTHING_CONFIRMED, refusesTakeover }));
-    return bound.create("Hypervisor", inputs);
-  };
-  try {
-    bound.urn = lab.urn;
-    await stacks.newRun(bound);
-    expect((await failure(create(true))).message).toMatch(/did not show: kc1, kw1\n.*--take-over/);
-    expect(readFileSync(notices, "utf8")).toMatch(/"kind":"takeover".*"vms":\["kc1","kw1"]/);
-    expect(claims()).toEqual([]);
-    await create(false);
-    expect(claims()).toEqual(CLAIMED);
-  } finally {
-    await bound.stop();
+
+  /** Creates the resource in a run with this environment. */
+  async function createWith(environment: Record<string, string>, isPreview = false) {
+    const run = await ProviderProcess.start(environment);
+    try {
+      run.urn = lab.urn;
+      await stacks.newRun(run);
+      return await run.create("Hypervisor", await inputsOf(run, { wants, shared }), isPreview);
+    } finally {
+      await run.stop();
+    }
   }
+
+  const wordIn = (text: string): string => /take-over-\w+/.exec(text)?.[0] ?? "";
+
+  test("takes over the VMs of the site only with a consent, which holds once", async () => {
+    const { message } = await failure(createWith({}, true));
+    expect(message).toContain("has VMs of stack lab of project site: kc1. An up takes them over");
+    expect((await failure(createWith({ [ASKS_ENV]: "1" }))).message).toBe(message);
+    expect(claims()).toEqual([]);
+    const given = { [CONSENT_ENV]: wordIn(message) };
+    await createWith(given);
+    expect(claims()).toEqual(CLAIMED);
+
+    // The state is lost again. The CLI learns the new word from its preview.
+    await failure(createWith(given));
+    const notices = box.path("notices");
+    await createWith({ [ASKS_ENV]: "1", [NOTICES_FILE_ENV]: notices }, true);
+    const consents = [wordIn(readFileSync(notices, "utf8"))];
+    writeFileSync(box.path("confirmed"), JSON.stringify({ ...NOTHING_CONFIRMED, consents }));
+    await createWith({ [CONFIRMATION_FILE_ENV]: box.path("confirmed") });
+  });
+
+  test("leaves the VMs alone that the site does not have there", async () => {
+    await lab.create("Hypervisor", await inputsOf(lab, { wants: [], shared }), true);
+    expect(await lab.logged("kc1, old")).toContain("They are not changed");
+    expect(lab.logs.join()).not.toContain("takes them over");
+  });
 });
 
 test("if two stacks see the host free at the same time, one of them gets it", async () => {

@@ -46,13 +46,15 @@ export class ProviderProcess {
     readonly client: ResourceProviderClient,
   ) {}
 
-  /** `given`: the engine of another provider process. Default: a new one. */
+  /** `given`: the engine of another provider process. Default: a new one. `cwd`: the project. */
   static async start(
     environment: Record<string, string> = {},
     given?: Engine,
+    cwd?: string,
   ): Promise<ProviderProcess> {
     const engine = given ?? (await startEngine());
     const child = spawn(EXECUTABLE, [`127.0.0.1:${engine.port}`], {
+      cwd,
       stdio: ["ignore", "pipe", "inherit"],
       env: { ...process.env, SSH_AUTH_SOCK: "", ...environment },
     });

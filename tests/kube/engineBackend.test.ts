@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { CopyStackBackend } from "../../operations/lock/backend";
 import { CopyLeases } from "../../operations/copies/leases";
 import { cancelKilledUpdate } from "../../operations/lock/leftLocks";
+import { runEngine } from "../../operations/pulumi/engine";
 import { ensureEngine, pathWithEngine } from "../../lab/install/engine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-engine-"));
@@ -78,7 +79,10 @@ test("only the lock of the recorded process is cancelled", async () => {
   const script = `[ "$1" != up ] || { ${leave}; exit 1; }; PATH=\${PATH#*:} exec pulumi "$@"`;
   writeFileSync(join(directory, "pulumi"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   process.env["PATH"] = `${directory}:${pathWithEngine()}`;
-  expect(await backend.deploy("dev-1", "up", new AbortController().signal)).toBe(false);
+  const code = await backend.withEngine("dev-1", new AbortController().signal, async (run) => ({
+    result: (await runEngine("up", run, "log")).exitCode,
+  }));
+  expect(code).toBe(1);
   const left = readFileSync(join(LOCKS, "left.json"), "utf8");
   writeFileSync(join(LOCKS, "left.json"), left.replace(/\d+/, "4194305"));
   await expect(cancelKilledUpdate(backend, "dev-1", lock)).rejects.toThrow("dev-1 is locked");

@@ -7,6 +7,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
+import { CONSENT_ENV } from "../../contract/consent";
 import { backend, labEnvironment } from "../../lab/stack/environment";
 import { inOperator } from "../../lab/machines/network";
 import { checkout } from "../../lab/paths";
@@ -211,6 +212,21 @@ const UP = ["up", "--yes", "--skip-preview", STACK];
 /** `pulumi up` that must succeed. */
 export const up = (...args: string[]): Promise<string> => ok(pulumi(...UP, ...args));
 
+/** The consent that a refusal asks for, as `VARIABLE=WORDS`. Throws if it names none. */
+export function consentIn(refusal: string): string {
+  const named = refusal.match(new RegExp(`(?<=${CONSENT_ENV}=)\\S+`, "g"));
+  if (named === null) throw new Error(`it asks for no consent:\n${refusal}`);
+  return `${CONSENT_ENV}=${named.join()}`;
+}
+
+/** Gives all later runs of the file each consent that a preview asks for. */
+export async function giveConsent(): Promise<void> {
+  const { text } = await pulumi("preview", STACK);
+  if (!text.includes(`${CONSENT_ENV}=`)) return;
+  process.env[CONSENT_ENV] = consentIn(text).slice(`${CONSENT_ENV}=`.length);
+  await giveConsent();
+}
+
 /** `pulumi up` that must fail. Returns its output. */
 export const failingUp = (...args: string[]): Promise<string> => failing(pulumi(...UP, ...args));
 
@@ -222,6 +238,12 @@ export const failingPreview = (): Promise<string> => failing(pulumi("preview", S
 
 export const destroy = (): Promise<string> =>
   ok(pulumi("destroy", "--yes", "--skip-preview", STACK));
+
+/** A new cluster beside the backups of an earlier one would need consent. */
+export async function removeClusterBackups(): Promise<void> {
+  const places = "pulumi-microvm/backups microvms/*/etc/pulumi-microvm/backups";
+  for (const host of ["hv1", "hv2"]) await on(host, `cd /var/lib && rm -rf ${places}`);
+}
 
 /** Removes the lock of the stack that an interrupted run has left. */
 export async function cancel(): Promise<void> {

@@ -26,6 +26,8 @@ export class Stack {
   readonly warnings: string[] = [];
   /** What the CLI has bound the next passes to. */
   confirmation: ConfirmedLosses | undefined;
+  /** The next previews are those of the CLI. */
+  isAsking = false;
 
   constructor(
     private readonly name: string,
@@ -136,6 +138,7 @@ export class Stack {
       deadline: Date.now() + 2000 * this.workSeconds,
       workSeconds: this.workSeconds,
       signal: new AbortController().signal,
+      isAsking: this.isAsking && !pool.isChanging,
       status: () => undefined,
       pool,
       confirmation: this.confirmation,

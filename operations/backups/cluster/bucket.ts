@@ -3,9 +3,14 @@ import { findProgram } from "../../../base/programs";
 import type { StoredSnapshot } from "../../../clients/backups/receipts";
 import { Restic } from "../../../clients/backups/restic";
 import type { BucketAccess, ResticPlace } from "../../../clients/backups/restic";
-import { BACKUP_SECRETS, toResticCredentials } from "../../../contract/backups";
-import { BACKUP_PATH_SETTING } from "../../../contract/claimBackups";
+import {
+  BACKUP_SECRETS,
+  BUCKET_IN_TREE,
+  MOVE_BUCKET_REMEDY,
+  toResticCredentials,
+} from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
+import { hasBucketOnlyInTree } from "../../../site/cluster/bucket";
 import type { SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import { stackSecrets } from "../../pulumi/config";
@@ -17,12 +22,7 @@ import type { StackFlags } from "../../terminal/target";
 const SET_UP = ownCommand("backup setup --no-deploy");
 const SECRETS_REMEDY = `Export the bucket's keys and BACKUP_PASSWORD, and run: ${SET_UP}`;
 
-export const BUCKET_IN_TREE = "only the GitOps tree names the bucket of the backups";
-export const MOVE_BUCKET_REMEDY = `Move it to the site file, and repeat the command: ${SET_UP}`;
-
-/** Whether the site still has the backups of K8up. */
-export const hasBucketOnlyInTree = ({ cluster, gitOps }: SiteModel): boolean =>
-  cluster?.backup?.bucket === undefined && BACKUP_PATH_SETTING in (gitOps?.settings ?? {});
+export { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY, hasBucketOnlyInTree };
 
 export interface BucketSite extends ResticPlace {
   model: SiteModel;

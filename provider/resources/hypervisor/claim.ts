@@ -24,6 +24,7 @@ import {
   claimCoversCluster,
   hostClaimText,
   recordedOnDestroy,
+  recordedTakeovers,
   otherClaims,
   ownSharedClaim,
   sharedClaimName,
@@ -53,7 +54,7 @@ export type HostClaim = MemoryReserveKeys &
   Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
 /** A claim to write. `hadErase`: the last update had `onDestroy: erase`. */
-type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean };
+type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean; takeovers: number };
 
 /** `onDestroy` for the claim. A stack that has never asked for an erasure records none. */
 function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): string | undefined {
@@ -85,6 +86,7 @@ function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTer
 /** Other terms are no drift, because older claims have none. Each update writes them. */
 function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
   if (recordedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
+  if (recordedTakeovers(facts, urn) !== wanted.takeovers) return false;
   if (!wanted.shared) return true;
   const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
   return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
@@ -287,10 +289,14 @@ function claimOperation(context: Context, wanted: NewHostClaim, facts: HostFacts
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
   const onDestroy = onDestroyToClaim(facts, urn, wanted);
-  const terms = { ...termsOf(facts, urn, wanted), onDestroy };
+  const { takeovers } = wanted;
+  const terms = { ...termsOf(facts, urn, wanted), onDestroy, takeovers };
   const record = wanted.shared
     ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, terms, wanted)
-    : makeOwnershipRecord(urn, onDestroy === undefined ? {} : { onDestroy });
+    : makeOwnershipRecord(urn, {
+        ...(onDestroy && { onDestroy }),
+        ...(takeovers > 0 && { takeovers }),
+      });
   const parameters = { record, name, outdated, seen: hostClaimsDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
 }

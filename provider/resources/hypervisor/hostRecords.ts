@@ -12,6 +12,7 @@ import { parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
 import { makeOwnershipRecord } from "../../../base/ownership";
 import { sortVmWants } from "./reservations";
+import { fromJson } from "../../../contract/json";
 import { nameField } from "../../../contract/resources/fields";
 import { vmReservationSchema } from "../../../contract/resources/vm";
 import type { ClusterAddresses, StackReservations } from "./reservations";
@@ -56,15 +57,26 @@ const reservationsSchema = z.object({
 });
 type Reservations = z.infer<typeof reservationsSchema>;
 export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> &
-  Pick<OwnershipRecord, "onDestroy">;
+  Pick<OwnershipRecord, "onDestroy"> & { takeovers?: number };
+
+/** Both claims exist if a run was killed while it replaced one of them. */
+function ownClaimTexts(facts: HostFacts, urn: string): string[] {
+  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
+    .flatMap((name) => hostClaimText(facts, name) ?? [])
+    .filter((text) => isOfStack(text, urn));
+}
+
+const takeoverCount = z.object({ takeovers: z.int() });
+
+/** How often a state that lacked the host has taken over its VMs. */
+export function recordedTakeovers(facts: HostFacts, urn: string): number {
+  const counts = ownClaimTexts(facts, urn).map((text) => fromJson(takeoverCount, text)?.takeovers);
+  return Math.max(0, ...counts.map((count) => count ?? 0));
+}
 
 /** `onDestroy` of the stack's claim. A state can be older, so it must not erase against `keep`. */
 export function recordedOnDestroy(facts: HostFacts, urn: string): string | undefined {
-  const values = [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
-    .map((name) => hostClaimText(facts, name))
-    .filter((text) => isOfStack(text, urn))
-    .flatMap((text) => parseRecord(text)?.onDestroy ?? []);
-  // Both claims exist if a run was killed while it replaced one of them.
+  const values = ownClaimTexts(facts, urn).flatMap((text) => parseRecord(text)?.onDestroy ?? []);
   return values.includes("keep") ? "keep" : values[0];
 }
 
@@ -86,7 +98,7 @@ export function makeSharedClaim(
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
-  { reserveMiB, copy, onDestroy }: HostClaimTerms = {},
+  { reserveMiB, copy, onDestroy, takeovers }: HostClaimTerms = {},
   addresses: ClusterAddresses = {},
 ): string {
   const wants = sortVmWants(vms);
@@ -95,6 +107,7 @@ export function makeSharedClaim(
     ...(reserveMiB !== undefined && { reserveMiB }),
     ...(copy && { copy }),
     ...(onDestroy && { onDestroy }),
+    ...(takeovers && { takeovers }),
   };
   const claimed = claimedAddresses(addresses);
   return makeOwnershipRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });

@@ -2,12 +2,12 @@
  * `Hypervisor`: checks whether a host can run VMs, claims it for the stack, and restores its
  * named networks. Its deletion can erase what the stack has left: onDestroy.ts.
  */
-import { ownCommand, pulumiProjectCommand } from "../../../contract/commands";
+import { ownCommand } from "../../../contract/commands";
 import { declaration, inputs } from "../../../contract/resources/hypervisor";
 import type { Inputs, State, HostCheckResult } from "../../../contract/resources/hypervisor";
 import { HOST_CHECK_NAMES } from "../../../contract/names";
 import type { HostCheckMode, HostCheck } from "../../../contract/names";
-import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
+import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import type { Owner } from "../../../base/ownership";
 import { describeStack } from "../../../base/urn";
@@ -17,7 +17,7 @@ import { hypervisorNameField } from "../../../contract/resources/placement";
 import { requireMachineId } from "../../../observation/machineId";
 import { removeRecoveryRecordsFrom } from "../../../observation/recoveryRecord";
 import { parseImportedInputs, notAnId } from "../shared/fields";
-import { otherClaims } from "./hostRecords";
+import { otherClaims, recordedTakeovers } from "./hostRecords";
 import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "./copies";
 import { describeDestroy, describeErasure, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
@@ -39,6 +39,7 @@ import type { HostFinding } from "./checks";
 import { findNetworkFaults } from "./networks";
 import { portConflicts } from "./otherJobs";
 import { hostNetworksToCheck, restoreHostNetworks } from "./restoreNetworks";
+import { isVmStated, listTakenOverVms, requireTakeoverConsent } from "./takeover";
 import { refuseRemovalOfOpenImage } from "../shared/replacedImages";
 import { refusePciDevices } from "../shared/pciDevices";
 import { refuseOldTwins } from "../../../observation/returnedHosts";
@@ -149,43 +150,9 @@ function requireUplink(facts: HostFacts, id: string): Pick<Inputs, "bridge" | "n
   );
 }
 
-/**
- * Owners are known by their URNs. So a stack with another state, but the same names of project and
- * stack, takes over the VMs. That is how a lost state is recovered, but it can also be a mistake.
- */
-function warnOfTakeover({ log, urn }: Context, host: string, facts: HostFacts): void {
-  const vms = ownVms(facts, urn);
-  if (vms.length === 0) return;
-  log.notice({ kind: "takeover", urn, vms });
-  log.warning(
-    urn,
-    `${host} is not in the state, but VMs of ${describeStack(urn)} are there: ${vms.join(", ")}. ` +
-      "An up takes them over with their disks. This is correct if the state was lost. " +
-      `If the state is in another backend, use that one: ${pulumiProjectCommand("login URL")}. ` +
-      "If they belong to another stack with the same names, first change `name` in Pulumi.yaml",
-  );
-}
-
-/** The CLI asks before a takeover. This covers VMs that its plan has not seen. */
-function refuseTakeover({ confirmation, urn }: Context, host: string, facts: HostFacts): void {
-  const vms = ownVms(facts, urn);
-  if (confirmation?.refusesTakeover !== true || vms.length === 0) return;
-  throw new UnconfirmedLoss(
-    `${host} has VMs of this stack that the plan did not show: ${vms.join(", ")}`,
-    `Check that Pulumi uses the right backend: ${pulumiProjectCommand("whoami --verbose")}. ` +
-      `If the state is lost, take them over: ${ownCommand("up --take-over")}`,
-  );
-}
-
 /** The VMs of the stack on the host that these inputs lack. */
 function strayVms({ urn }: Context, wanted: Inputs, facts: HostFacts): string[] {
-  const names = wanted.wants.map(({ name }) => name);
-  const stated = new Set([
-    ...names,
-    ...Object.values(wanted.renamedVms),
-    ...Object.keys(wanted.movedVms ?? {}),
-  ]);
-  return ownVms(facts, urn).filter((vm) => !stated.has(vm));
+  return ownVms(facts, urn).filter((vm) => !isVmStated(wanted, vm));
 }
 
 async function explainStrayVms(context: Context, wanted: Inputs): Promise<string | undefined> {
@@ -281,7 +248,6 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   async observe(context, wanted, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
     if (recorded !== undefined) requireMachineId(facts, wanted.host, recorded.machineId);
-    else if (wanted.copyOf === undefined) warnOfTakeover(context, wanted.host, facts);
     context.pool.registerMachine(wanted.host, facts.machineId);
     const failing = report(facts, { ...wanted, urn: context.urn }, "warn");
     for (const line of [...failing, ...portConflicts(facts, hostNetworksToCheck(wanted) ?? [])]) {
@@ -295,10 +261,10 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
     if (wanted.copyOf !== undefined) await refuseCopyOverOldData(context, wanted, facts, before);
-    else if (recorded === undefined) refuseTakeover(context, wanted.host, facts);
     refuse(context, wanted, facts, recorded, before);
     if (recorded === undefined) {
       await refuseOldTwins(context, wanted.host, facts, strayVms(context, wanted, facts));
+      requireTakeoverConsent(context, wanted, facts);
     }
     // A preview does not call the provider for the removal of a VM.
     const isRemoved = (vm: string): boolean => !wanted.wants.some(({ name }) => name === vm);
@@ -335,7 +301,12 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
     // The claim that a killed `up` has left can name an earlier holder.
     const lease = wanted.lease ?? (before === undefined ? "" : undefined);
     const hadErase = before?.erase !== undefined;
-    const claimed = await writeHostClaim(context, { ...wanted, lease, hadErase }, (facts) => {
+    const found = await context.pool.get(wanted.host).read(context);
+    const isTakeover =
+      recorded === undefined && listTakenOverVms(context, wanted, found).length > 0;
+    const takeovers = recordedTakeovers(found, context.urn) + (isTakeover ? 1 : 0);
+    const claim = { ...wanted, lease, hadErase, takeovers };
+    const claimed = await writeHostClaim(context, claim, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });

@@ -3,11 +3,11 @@
  * `Hypervisor` leaves after them, and erases what they have left.
  */
 import { UnconfirmedLoss } from "../../../base/errors";
-import { tryReadFile } from "../../../base/files";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownCommand, ownProjectCommand } from "../../../contract/commands";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
+import { readDestroyArguments } from "../../lifecycle/destroyGuard";
 import type { Context } from "../../lifecycle/resource";
 import { hasHostClaim, releaseHostClaim } from "./claim";
 import { recordedOnDestroy } from "./hostRecords";
@@ -32,13 +32,9 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
   );
 }
 
-/**
- * The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. Only the
- * engine's command line tells its refresh from another one, so there is no note without /proc.
- */
+/** The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. */
 function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
-  const words = tryReadFile(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
-  const showsPlan = words.includes("destroy") && !words.includes("--skip-preview");
+  const showsPlan = readDestroyArguments()?.includes("--skip-preview") === false;
   if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
   return (
     `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
@@ -78,6 +74,7 @@ async function confirmedErasure(
   { host, scope, remedy }: { host: string; scope: Scope; remedy: string },
 ): Promise<ConfirmedErasure | undefined> {
   if (context.confirmation === undefined) return undefined;
+  if (scope.isCopy && context.confirmation.erasesCopy === true) return undefined;
   const confirmed = context.confirmation.erasures[machineId];
   if (confirmed !== undefined) return confirmed;
   const listing = await listStack(context, host, scope);

@@ -6,6 +6,7 @@ import { ProviderError, hasReason } from "../../../base/errors";
 import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
+import { requireConsentToNewCluster } from "./earlierBackups";
 import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
 import { apiReady, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";
@@ -33,6 +34,7 @@ export async function createK0sCluster(
   const view = await findClusterFounder(context, wanted, seen);
   refuseUnreadControllers(wanted, view);
   refuseNewClusterWithCa(wanted, view);
+  await requireConsentToNewCluster(context, wanted);
   const [first] = planClusterSteps(wanted, view, undefined).steps;
   const founder = view.controllers.find(({ name }) => name === first?.names[0]);
   if (founder === undefined) {

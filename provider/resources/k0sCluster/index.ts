@@ -220,7 +220,14 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     serviceNetwork: FIXED,
     nodeLocalLoadBalancing: FIXED,
   },
-  incidental: ["virtualIp", "addressCheck", "taints", "dataVolumes"],
+  incidental: [
+    "virtualIp",
+    "addressCheck",
+    "taints",
+    "dataVolumes",
+    "backupRepository",
+    "backupCredentials",
+  ],
   mirrored: [],
   keepsInputs: true,
 

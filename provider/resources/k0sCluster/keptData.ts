@@ -12,6 +12,7 @@ import type { Context } from "../../lifecycle/resource";
 import { isResumableK0sStop } from "../member/data";
 import { readK0sMember } from "../member/view";
 import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
+import { requireConsentToNewCluster } from "./earlierBackups";
 import { reportClusterPlan, describeResume } from "./plan";
 import type { Report } from "./plan";
 import { refuseUnfitClusterData } from "./refusals";
@@ -85,6 +86,8 @@ export async function previewCreateOrResume(
         "/var/lib/k0s of these workers to another place when they run, and run up.",
     );
   }
+  // With a stated CA, the up creates only the VMs for a restore.
+  if (wanted.caFingerprint === undefined) await requireConsentToNewCluster(context, wanted);
   return reportClusterPlan(wanted, view, undefined);
 }
 

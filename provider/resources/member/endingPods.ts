@@ -10,6 +10,7 @@ import {
   findClaimLosses,
   findReplacementObstacles,
   replacementRefusal,
+  unconfirmedClaimLosses,
 } from "../../rollout/endingPods";
 import type { NodeShutdown } from "../../rollout/endingPods";
 import type { ReplacementFinding } from "../../rollout/replacements";
@@ -33,7 +34,7 @@ export async function reportEndingPods(
   const mayPass = ({ isOutage }: ReplacementFinding): boolean =>
     isOutage === true && [...nodes.values()].some(({ isReady }) => !isReady);
   const reportLosses = async (): Promise<void> => {
-    for (const loss of await findClaimLosses(api, shutdown)) reportClaimLoss(context, loss);
+    reportClaimLosses(context, await findClaimLosses(api, shutdown));
   };
   const reportObstacles = async (): Promise<void> => {
     const who = list(shutdown.nodes.map(({ name }) => name));
@@ -54,8 +55,12 @@ export async function reportEndingPods(
   await losses;
 }
 
-/** Adds the loss to the plan, whose confirmation then covers it. */
-export function reportClaimLoss({ log, urn }: Context, loss: ClaimLoss): void {
-  log.notice({ kind: "claimLoss", urn, loss });
-  log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
+/** Adds the losses to the plan, whose confirmation then covers them. Throws if nobody is asked. */
+export function reportClaimLosses(context: Context, losses: readonly ClaimLoss[]): void {
+  const { log, urn, isAsking } = context;
+  if (losses.length > 0 && isAsking !== true) throw unconfirmedClaimLosses(losses);
+  for (const loss of losses) {
+    log.notice({ kind: "claimLoss", urn, loss });
+    log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
+  }
 }

@@ -11,20 +11,18 @@ import type { ClaimLoss } from "../../../contract/deletedClaims";
 import { isClaimLossConfirmed } from "../../../contract/confirmation";
 import type { Context } from "../../lifecycle/resource";
 import { unconfirmedClaimLosses } from "../../rollout/endingPods";
-import { reportClaimLoss } from "../member/endingPods";
+import { reportClaimLosses } from "../member/endingPods";
 import type { Inputs } from "./state";
 
 /** Adds each such PVC to the plan. */
 export async function reportLossesOfUpgrade(context: Context, wanted: Inputs): Promise<void> {
-  for (const loss of await findLosses(context, wanted)) reportClaimLoss(context, loss);
+  reportClaimLosses(context, await findLosses(context, wanted));
 }
 
 /** Throws if the upgrade could lose a PVC that the confirmed plan lacks. */
 export async function requireConfirmedUpgrade(context: Context, wanted: Inputs): Promise<void> {
-  const { confirmation } = context;
-  if (confirmation === undefined) return;
   const losses = await findLosses(context, wanted);
-  const unlisted = losses.filter((one) => !isClaimLossConfirmed(confirmation, one));
+  const unlisted = losses.filter((one) => !isClaimLossConfirmed(context.confirmation, one));
   if (unlisted.length > 0) throw unconfirmedClaimLosses(unlisted);
 }
 

@@ -31,16 +31,17 @@ import {
   expectNoChanges,
   failing,
   failingUp,
+  giveConsent,
   lab,
   ok,
   on,
+  prepareStack,
   program,
   pulumi,
   reboot,
   start,
   until,
   up,
-  prepareStack,
 } from "../lab";
 import type { Ended, Started } from "../lab";
 import { operatorOf } from "../operator";
@@ -271,6 +272,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
       () => ok(program("backup", "fetch", "-o", at(FILE))),
       async () => {
         await site.set(stated);
+        await giveConsent();
         // With its preview, as a user runs it: a preview that fails records nothing in the state.
         expect(await failing(pulumi("up", "--yes", STACK))).toMatch(NO_DATA);
         expect(await on("c1", "ls /var/lib/k0s 2>/dev/null || true")).not.toContain("etcd");

@@ -35,16 +35,18 @@ import {
   failing,
   failingPreview,
   failingUp,
+  giveConsent,
   ok,
   on,
+  prepareStack,
   previewText,
   program,
   pulumi,
+  removeClusterBackups,
   start,
   state,
   until,
   up,
-  prepareStack,
 } from "../lab";
 import { SiteCopy } from "../site";
 
@@ -289,6 +291,7 @@ soakDescribe("a cluster that is not in the state", () => {
   async function loseState(): Promise<void> {
     await ok(pulumi("stack", "rm", "--yes", "--force", "--preserve-config", STACK));
     await prepareStack();
+    await giveConsent();
   }
 
   test("a lost state is made anew, and nothing restarts", async () => {
@@ -296,7 +299,7 @@ soakDescribe("a cluster that is not in the state", () => {
     await loseState();
     const first = await previewText();
     expect(first).toContain("to create");
-    expect(first).toContain("An up takes them over with their disks.");
+    expect(first).toContain("An up takes them over with their disks");
     expect(first).not.toMatch(/(c1|w1): (re)?starts/);
     // The next test needs the disks after a destroy.
     await converge({ ...current, ...each(["c1", "w1"], "volumes.var.onDelete", "retain") });
@@ -330,7 +333,11 @@ soakDescribe("a cluster that is not in the state", () => {
 
 soakDescribe("a cluster that other tools have built", () => {
   // Earlier tests have switched the members live.
-  beforeAll(() => destroy().then(() => converge(JOINED)));
+  beforeAll(() =>
+    destroy()
+      .then(removeClusterBackups)
+      .then(() => converge(JOINED)),
+  );
   clusterTakeover(site);
 });
 

@@ -31,12 +31,14 @@ import {
   failing,
   failingPreview,
   failingUp,
+  giveConsent,
   lab,
   link,
   ok,
   on,
   program,
   pulumi,
+  removeClusterBackups,
   up,
 } from "../lab";
 import type { Ended } from "../lab";
@@ -148,8 +150,7 @@ soakDescribe("recovery", () => {
     directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-canary-"));
     await ok(lab(["exec", "age-keygen", "-o", key()]));
     recipient = (await execute("age-keygen", "-y", key())).trim();
-    // Backups of an earlier cluster with the same name.
-    for (const host of ["hv1", "hv2"]) await on(host, "rm -rf /var/lib/pulumi-microvm/backups");
+    await removeClusterBackups();
     await site.set({ ...cluster(2), ...FIRST_BOOT });
     await up();
   });
@@ -180,6 +181,7 @@ soakDescribe("recovery", () => {
       await cancel().then(destroy);
       await link("up");
       await site.set(PLAIN);
+      await giveConsent();
       await up();
     });
 

@@ -6,6 +6,7 @@ import {
   STACK,
   bootId,
   expectNoChanges,
+  giveConsent,
   link,
   ok,
   on,
@@ -45,6 +46,7 @@ describe("forget: true", () => {
 
     await link("up");
     await site.reset();
+    await giveConsent();
     await up();
     expect(await bootId("kw2")).toBe(before);
     await expectNoChanges();

@@ -1,6 +1,6 @@
 /** A host that is wrong or gone: nothing changes on it, and no resource is lost from the state. */
 import { journalAfter, journalEnd, mutations } from "../journal";
-import { STACK, bootId, failingUp, link, ok, on, pulumi, state, up } from "../lab";
+import { STACK, bootId, failingUp, giveConsent, link, ok, on, pulumi, state, up } from "../lab";
 import type { SiteCopy } from "../site";
 
 export const OTHER_KEY =
@@ -65,6 +65,7 @@ export function hostGuards(site: SiteCopy): void {
       expect([...(await state()).keys()].filter((name) => /\b(hv2|kw2)\b/.test(name))).toEqual([]);
       await link("up");
       await site.reset();
+      await giveConsent();
       await up();
       expect(await boots()).toEqual(bootsBefore);
     });

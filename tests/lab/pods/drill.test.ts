@@ -381,7 +381,7 @@ soakTest(
     await prepareStack();
     await site.set(AT_FIRST);
     await followScreen(["up"], async (screen) => {
-      expect(screen).toMatch(/creates a new, empty cluster, but the backup .* is in the bucket/);
+      expect(screen).toMatch(/creates a new, empty cluster, but a backup .* is in the bucket/);
       const draft = join(site.gitOps.tree, "draft.txt");
       writeFileSync(draft, "");
       const refused = await program(...RECOVER).finally(() => rmSync(draft));

@@ -282,7 +282,9 @@ soakDescribe("a site with a cluster", () => {
   awaitBuilt("k0s");
   beforeAll(async () => {
     await prepareStack();
-    await destroy();
+    // A destroy that deletes volumes reads the site file.
+    await site.reset();
+    await destroy().finally(() => site.release());
     site = new SiteCopy(true);
     await begin();
   });

@@ -71,8 +71,11 @@ test.each([...DRAINS, ["a stop of the cluster", TWO, CLUSTER_STOP]])(
   async (_, site, edited) => {
     const { operator, deleted, expectUntouched } = await siteWithApp(site);
     deleted.mockResolvedValue([CLAIM]);
+    await expect(operator.preview(edited)).rejects.toThrow(documented("deleted PVC"));
+    operator.stack.isAsking = true;
     await operator.preview(edited);
     expect(operator.stack.warnings.join("\n")).toMatch(documented("deleted PVC"));
+    await expect(operator.upWithoutPreview(edited)).rejects.toThrow(documented("deleted PVC"));
     const removals = new Proxy({}, { get: () => ({}) });
     const confirm = (claim: DeletedClaim): void => {
       operator.stack.confirmation = { ...NOTHING_CONFIRMED, removals, claims: [claim] };

@@ -17,7 +17,17 @@ import {
   kubectl,
 } from "../../cluster";
 import { ENGINE, Gate, NEVER, PROVIDER, cutLinks, gone, signal, startUp } from "../../kill";
-import { answers, cancel, destroy, expectNoChanges, on, reboot, state, up } from "../../lab";
+import {
+  answers,
+  cancel,
+  destroy,
+  expectNoChanges,
+  on,
+  reboot,
+  removeClusterBackups,
+  state,
+  up,
+} from "../../lab";
 import type { Started } from "../../lab";
 import { SiteCopy } from "../../site";
 
@@ -114,7 +124,7 @@ let converged: Passage["to"] | undefined;
 async function begin(passage: Passage): Promise<string | undefined> {
   const { from, to, founds, rejoins, drains, controllers } = passage;
   await cancel();
-  if (founds) await destroy();
+  if (founds) await destroy().then(removeClusterBackups);
   const isThere = isDeepStrictEqual(converged, from);
   converged = undefined;
   if (!isThere) await site.set(from).then(() => up());

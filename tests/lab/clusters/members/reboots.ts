@@ -17,6 +17,7 @@ import {
   on,
   program,
   pulumi,
+  removeClusterBackups,
   until,
   up,
 } from "../../lab";
@@ -242,6 +243,7 @@ export function rebootsInTurn(): void {
 
   test("a boot that fails leaves the other host alone", async () => {
     await destroy();
+    await removeClusterBackups();
     resetSystems();
     await want(both);
     await up();

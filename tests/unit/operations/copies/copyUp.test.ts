@@ -1,9 +1,9 @@
 /** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
 import { copyUpCommand } from "../../../../operations/copies/command";
-import { printAppAccess } from "../../../../operations/ending/ending";
+import { endUp } from "../../../../operations/deploy/result";
 import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
 
-jest.mock("../../../../operations/ending/ending");
+jest.mock("../../../../operations/deploy/result");
 jest.mock("../../../../operations/stack/site", () => ({
   siteFile: () => ({ file: "dev.yaml" }),
   readWholeSite: () => ({
@@ -18,7 +18,7 @@ jest.mock("../../../../operations/lock/backend", () => ({
       base: "dev",
       directory: ".",
       qualified: (stack: string) => `org/${stack}`,
-      deploy: () => true,
+      withEngine: () => ({ state: "deployed" }),
     }),
   },
 }));
@@ -40,16 +40,18 @@ async function printed(json: boolean): Promise<string> {
   const lines: string[] = [];
   const print = (text: string): void => void lines.push(text);
   const terminal = { ...makeStdioTerminal(), print, note: () => undefined };
-  await copyUpCommand(terminal, "pr-17", { directory: ".", stack: "org/dev", json });
+  jest.mocked(endUp).mockImplementation((output, { words }) => {
+    output.print(words?.good ?? "");
+    return Promise.resolve(5);
+  });
+  const flags = { directory: ".", stack: "org/dev", json };
+  expect(await copyUpCommand(terminal, "pr-17", flags)).toBe(5);
   return lines.join("\n");
 }
 
-test("the text ends with the command that reaches the app of this copy", async () => {
+test("the text is the ending of this copy", async () => {
   expect(await printed(false)).toMatch(/^dev-2 is up /);
-  expect(printAppAccess).toHaveBeenCalledWith(
-    expect.anything(),
-    expect.objectContaining({ stack: "org/dev-2" }),
-  );
+  expect(jest.mocked(endUp).mock.lastCall?.[1].flags.stack).toBe("org/dev-2");
 });
 
 test("--json prints only JSON", async () => {

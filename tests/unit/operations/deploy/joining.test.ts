@@ -1,9 +1,9 @@
 /** A colleague's new clone: no selected stack, and perhaps no state. */
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { CONFIRMATION_FILE_ENV } from "../../../../contract/confirmation";
+import { ASKS_ENV, CONSENT_ENV } from "../../../../contract/consent";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
 import { messageWithRemedy } from "../../../../operations/terminal/errors";
-import { HOST_KEY } from "../../../k0s/machines";
 import { END, step, urnOf } from "../plan/eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "../../cli/standIns";
 
@@ -12,27 +12,9 @@ jest.mock("node:readline/promises", () => ({
   createInterface: () => ({ question: mockQuestion, on: jest.fn(), close: jest.fn() }),
 }));
 
-const mockFound = jest.fn(() => Promise.resolve<unknown[]>([]));
-jest.mock("../../../../operations/namesakes/witnesses", () => ({
-  findVmsOnHosts: () => mockFound(),
-  listBackupsAsWitnesses: () => Promise.resolve({ backups: [] }),
-}));
-jest.mock("../../../../observation/recoveryRecord", () => ({
-  ...jest.requireActual<object>("../../../../observation/recoveryRecord"),
-  readVmMarks: () => Promise.resolve([{ vm: "kc1", at: 200 }]),
-}));
-
 useStandIns();
 
 const SITE = "flake: path:/flake\nhypervisors: {}\nvms: {}\n";
-const SITE_WITH_VM = `flake: path:/flake
-ssh: { operatorKeys: [${HOST_KEY}] }
-network: { gateway: 198.18.0.1 }
-hypervisors:
-  hv1: { address: 198.18.0.11, hostIp: 198.18.0.11/24, nic: eno1, ssh: { hostKey: ${HOST_KEY} } }
-vms:
-  kc1: { hypervisor: hv1, vcpu: 1, memory: 1GiB, ip: 198.18.0.21 }
-`;
 const NO_LOGIN = "PULUMI_ACCESS_TOKEN must be set for login during non-interactive CLI sessions";
 const NO_STACK = "no stack named 'prod' found";
 const { isTTY } = process.stdin;
@@ -147,50 +129,49 @@ describe("without the state", () => {
   });
 });
 
-describe("an empty state beside VMs of its name", () => {
-  const host = (name: string, op: string): object =>
-    step("Hypervisor", name, { op, old: op === "create" ? null : {}, new: { host: name } });
+describe.each([
+  ["take-over", "Hypervisor", /log in to that backend[^]* recover\n.* up --take-over$/],
+  ["new-cluster", "K0sCluster", /its data back, run: .* recover\n.*To start empty/],
+])("a plan with the question %s", (topic, type, remedy) => {
+  const WORD = `${topic}-12345678`;
 
-  function hostsHave(vms: string[]): void {
-    const notice = JSON.stringify({ kind: "takeover", urn: urnOf("Hypervisor", "hv1"), vms });
+  function providerAsks(word: string): void {
+    const urn = urnOf(type, "a");
+    const notice = JSON.stringify({ kind: "question", urn, topic, word, what: "a case" });
     const script = `case $1 in
-      preview) echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
-      up) cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
+      preview) [ -z "$${ASKS_ENV}" ] || echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
+      up) [ -n "$${ASKS_ENV}" ] || cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
     esac`;
     writeFileSync(place("before"), script);
   }
 
-  const isRefusedByProvider = (): boolean =>
-    readFileSync(place("confirmed"), "utf8").includes('"refusesTakeover":true');
+  const hasConsent = (): boolean =>
+    readFileSync(place("confirmed"), "utf8").includes(`"consents":["${WORD}"]`);
 
   beforeEach(() => {
-    hostsHave(["kc1", "kw1"]);
-    pulumiPreviews([host("hv1", "create"), END]);
+    rmSync(place("confirmed"), { force: true });
+    providerAsks(WORD);
+    pulumiPreviews([step(type, "a", { op: "create", old: null, new: { host: "a" } }), END]);
   });
 
   test.each([
     ["up", "no terminal to ask"],
-    ["up --yes", "kc1, kw1; --yes does not take them over"],
+    ["up --yes", "a case. --yes is no consent"],
     ["apply", "no terminal to ask"],
   ])("%s changes nothing, and its remedy works", async (line, words) => {
+    process.env[CONSENT_ENV] = `${topic}-00000000`;
     const { failure } = await run(...line.split(" "));
     expect(failure).toMatchObject({ exitCode: 2, message: expect.stringContaining(words) });
-    expect(messageWithRemedy(failure)).toMatch(
-      /log in to that backend.*\n.* up --take-over\n.* recover$/,
-    );
+    expect(messageWithRemedy(failure)).toMatch(remedy);
     expect(ups()).toEqual([]);
-    expect((await run("up", "--take-over", "--yes")).code).toBe(0);
-    expect(isRefusedByProvider()).toBe(false);
+    process.env[CONSENT_ENV] = /CONSENT=(\S+)/.exec(messageWithRemedy(failure))?.[1];
+    expect((await run("up", "--yes")).code).toBe(0);
+    expect(hasConsent()).toBe(true);
   });
 
-  test("no word takes over a VM that a recovery has replaced", async () => {
-    writeFileSync(place("stacks/prod.yaml"), SITE_WITH_VM);
-    mockFound.mockResolvedValueOnce([{ name: "kc1", host: "hv1", born: 100 }]);
-    const { failure } = await run("up", "--take-over", "--yes");
-    expect(messageWithRemedy(failure)).toMatch(/take over the old kc1[^]* recover$/);
-    expect(ups()).toEqual([]);
-    mockFound.mockResolvedValueOnce([{ name: "kc1", host: "hv1", born: 200 }]);
-    expect((await run("up", "--take-over", "--yes")).code).toBe(0);
+  test("--take-over answers only a takeover", async () => {
+    await run("up", "--take-over", "--yes");
+    expect(ups().map(hasConsent)).toEqual(topic === "take-over" ? [true] : []);
   });
 
   test.each([
@@ -202,18 +183,15 @@ describe("an empty state beside VMs of its name", () => {
     process.stdin.isTTY = true;
     mockQuestion.mockReset().mockResolvedValueOnce(answer).mockResolvedValue("y");
     expect((await run(command)).code).toBe(code);
-    expect(ups().map(isRefusedByProvider)).toEqual(code === 0 ? [false] : []);
+    expect(ups().map(hasConsent)).toEqual(code === 0 ? [true] : []);
   });
 
-  test("a first up may not take over VMs that its plan has not seen", async () => {
-    hostsHave([]);
-    expect((await run("up", "--yes")).code).toBe(0);
-    expect(isRefusedByProvider()).toBe(true);
-  });
-
-  test("a forgotten host returns to its state without a further question", async () => {
-    pulumiPreviews([host("hv1", "create"), host("hv2", "same"), END]);
-    expect((await run("up", "--yes")).code).toBe(0);
-    expect(isRefusedByProvider()).toBe(false);
+  test("the review of its hash answers that case, and no other", async () => {
+    const hash = /"hash": "(\w+)"/.exec((await run("preview", "--json")).out)?.[1] ?? "";
+    providerAsks(`${topic}-00000000`);
+    expect((await run("apply", "--hash", hash)).code).toBe(4);
+    providerAsks(WORD);
+    expect((await run("apply", "--hash", hash)).code).toBe(0);
+    expect(ups().map(hasConsent)).toEqual([true]);
   });
 });

@@ -1,13 +1,16 @@
 /** Nobody reviews the runs of Pulumi in a recovery, so none may make an unlisted deletion. */
 import { makePreviewReport } from "../../../../operations/deploy/preview";
-import { runPlan } from "../../../../operations/deploy/up";
+import { runPulumiUp } from "../../../../operations/pulumi/engine";
 import { runRecoveryUp } from "../../../../operations/recover/runs";
 import { EXIT } from "../../../../operations/terminal/errors";
 
 jest.mock("../../../../operations/deploy/preview", () => ({ makePreviewReport: jest.fn() }));
-jest.mock("../../../../operations/deploy/up", () => ({
-  runPlan: jest.fn(),
-  isPlanEmpty: () => false,
+jest.mock("../../../../operations/plan/progress/follow");
+jest.mock("../../../../operations/pulumi/engine");
+jest.mock("../../../../operations/pulumi/stackLock");
+jest.mock("../../../../operations/pulumi/stacks", () => ({
+  watchState: () => jest.fn(),
+  exportAfterSuccessfulUp: jest.fn(),
 }));
 jest.mock("../../../../operations/stack/site", () => ({ readSiteQuietly: () => ({}) }));
 
@@ -15,9 +18,10 @@ const urnOf = (type: string, name: string) => `urn:pulumi:lab::site::${type}::${
 const FLUX_DELETES = { basis: { fluxDeletions: ["Deployment shop/web"] } };
 
 function run({ confirmation = {}, model = {}, isClusterReplaced = false }) {
-  jest.mocked(runPlan).mockReset().mockResolvedValue({ exitCode: 0 });
+  jest.mocked(runPulumiUp).mockReset().mockResolvedValue({ exitCode: 0 });
   jest.mocked(makePreviewReport).mockResolvedValue({
-    hash: {},
+    state: "whole",
+    hash: { entries: { a: "" } },
     refusals: [],
     model: { changes: [{}], machines: [], volumes: [], ...model },
     confirmation: { removals: {}, wipes: {}, ...confirmation },
@@ -36,7 +40,7 @@ test.each([
     message: expect.stringMatching(RegExp(`did not list: .*${lost}`)),
     exitCode: EXIT.notReviewed,
   });
-  expect(runPlan).not.toHaveBeenCalled();
+  expect(runPulumiUp).not.toHaveBeenCalled();
 });
 
 test.each([
@@ -45,5 +49,7 @@ test.each([
   ["objects of a restored cluster", { confirmation: FLUX_DELETES, isClusterReplaced: true }],
 ])("a preview that deletes %s is applied", async (_, preview) => {
   expect(await run(preview)).toBe("changed");
-  expect(runPlan).toHaveBeenCalledTimes(1);
+  expect(jest.mocked(runPulumiUp).mock.calls).toMatchObject([
+    [{ settings: { isRecovery: true } }, undefined],
+  ]);
 });

@@ -1,5 +1,5 @@
 /** The result of a preview on a terminal, which people review before `apply --hash`. */
-import { isMessageInPlan } from "../../../../../operations/deploy/up";
+import { isMessageInPlan } from "../../../../../operations/deploy/deploy";
 import { ProgressTracker } from "../../../../../operations/plan/progress/tracker";
 import { renderPlanOverview } from "../../../../../operations/plan/report/overview";
 import { formatPlanSummary } from "../../../../../operations/plan/report/text";

@@ -37,7 +37,8 @@ const confirming = (seeds: FakeSeeds, claims: DeletedClaim[]): Context => ({
 test("the plan has the PVC as a loss, and the way to keep it", async () => {
   const seeds = seedsWith("apps");
   seeds.helm = () => Promise.resolve("");
-  const context = seeds.pass();
+  await expect(upgrade(seeds.pass(), true)).rejects.toThrow(/apps\/data .* not confirmed/);
+  const context = { ...seeds.pass(), isAsking: true };
   const notice = jest.spyOn(context.log, "notice");
   await upgrade(context, true);
   expect(notice).toHaveBeenCalledWith(
@@ -48,9 +49,9 @@ test("the plan has the PVC as a loss, and the way to keep it", async () => {
 
 test("Helm runs only if the loss is confirmed", async () => {
   const seeds = seedsWith("apps");
-  await expect(upgrade(confirming(seeds, []), false)).rejects.toThrow(
-    /apps\/data .* not confirmed/,
-  );
+  for (const context of [seeds.pass(), confirming(seeds, [])]) {
+    await expect(upgrade(context, false)).rejects.toThrow(/apps\/data .* not confirmed/);
+  }
   await expect(upgrade(confirming(seeds, [LOSS]), false)).rejects.toThrow("Helm ran");
 });
 

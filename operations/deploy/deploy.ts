@@ -1,0 +1,190 @@
+/**
+ * The one way to deploy a site: `up`, `apply`, `copy up`, `backup setup` and `recover` differ only
+ * in how they get consent. The guards of data are in the program and the provider, so they also
+ * hold for plain Pulumi.
+ */
+import { addTargetToCommands } from "../../base/advice";
+import { parseUrn } from "../../base/urn";
+import { ownCommand } from "../../contract/commands";
+import type { ConfirmedLosses } from "../../contract/confirmation";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
+import { openSiteForBaseline } from "../ending/baseline";
+import type { Baseline } from "../ending/baseline";
+import { problemsOfUp } from "../plan/build";
+import { describeInterruptedMoves } from "../plan/interruptedMoves";
+import type { PreviewModel } from "../plan/model";
+import { followProgress, chooseProgressOutput } from "../plan/progress/follow";
+import { formatFailedRun } from "../plan/report/failure";
+import { formatPlanSummary } from "../plan/report/text";
+import { listUnrecorded } from "../plan/unrecorded";
+import { stateAccessRemedy } from "../pulumi/access";
+import { runPulumiUp } from "../pulumi/engine";
+import type { EngineRun, PulumiRunOutput } from "../pulumi/engine";
+import type { EngineDiagnostic } from "../pulumi/events";
+import { refuseLockedStack } from "../pulumi/stackLock";
+import { watchState, exportAfterSuccessfulUp } from "../pulumi/stacks";
+import { urnLabel } from "../pulumi/urn";
+import { parseStackExport } from "../stack/state";
+import type { StackState } from "../stack/state";
+import { CliError, EXIT } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import { makePreviewReport } from "./preview";
+import type { Reported } from "./preview";
+
+export type WholePlan = Extract<Reported, { state: "whole" }>;
+
+/** What the run may lose, or why there is no run. */
+export type PlanConsent = ConfirmedLosses | "declined" | "needless";
+
+export interface Deployment extends Pick<EngineRun, "directory" | "stack" | "settings" | "args"> {
+  /** The words of our command, for messages: `up`. */
+  command: string;
+  /** Shows the plan if somebody reads it, and decides. It may also throw. */
+  getConsent: (plan: WholePlan) => Promise<PlanConsent>;
+  /** The command goes on afterwards, and has its own baseline. */
+  isStep?: boolean;
+  onStart?: EngineRun["onStart"];
+}
+
+export interface DeployedSite {
+  state: "deployed";
+  plan: Reported;
+  run: Pick<Reported, "events" | "notices">;
+  before: Baseline | "unchanged";
+  /** The state after the run, if it is known. */
+  recorded?: StackState | undefined;
+}
+
+/** The cause is on the screen already. */
+export type StoppedDeployment =
+  | { state: "failed preview"; plan: Reported }
+  | { state: "declined" }
+  | { state: "failed run"; run: PulumiRunOutput };
+
+export type DeployOutcome = DeployedSite | StoppedDeployment;
+
+export async function deploySite(
+  terminal: Terminal,
+  deployment: Deployment,
+): Promise<DeployOutcome> {
+  const requireSameState = await watchIdleStack(deployment);
+  const { plan, exported } = await planBesideState(terminal, deployment);
+  refuseBlockedPlan(terminal, plan);
+  if (plan.state === "failed") return showFailedPreview(terminal, plan);
+
+  const consent = await deployment.getConsent(plan);
+  if (consent === "declined") return { state: "declined" };
+  const recorded = exported === undefined ? undefined : parseStackExport(exported);
+  if (consent === "needless" || isAlreadyRecorded(plan, exported)) {
+    return { state: "deployed", plan, run: plan, before: "unchanged", recorded };
+  }
+
+  const before = await takeBaselineOfPlan(terminal, deployment, plan, recorded);
+  await requireSameState();
+  const run = await runPlan(terminal, deployment, plan, consent);
+  if (run.exitCode !== 0) return showFailedRun(terminal, plan, run);
+  return { state: "deployed", plan, run, before };
+}
+
+/** Throws if another run has the stack. Returns a check that none has changed it since. */
+async function watchIdleStack(deployment: Deployment): Promise<() => Promise<void>> {
+  const watched = watchState(deployment, deployment.command);
+  const [requireSameState] = await Promise.all([watched, refuseLockedStack(deployment)]);
+  return requireSameState;
+}
+
+/** Makes the plan. Meanwhile, it reads the state, which shows whether the run can be left out. */
+async function planBesideState(
+  terminal: Terminal,
+  { directory, stack, settings = {}, args, command }: Deployment,
+): Promise<{ plan: Reported; exported: string | undefined }> {
+  const target = { directory, stack, settings };
+  const [plan, exported] = await Promise.all([
+    makePreviewReport(terminal, target, args, ownCommand(command)),
+    // An option for Pulumi can ask for anything of its run, so that run is never left out.
+    args.length === 0 ? exportAfterSuccessfulUp(target) : undefined,
+  ]);
+  return { plan, exported };
+}
+
+export function showPlan(terminal: Terminal, { model, refusals }: Reported, hash = ""): void {
+  const warnings = model.warnings.filter(
+    ({ text }) => !refusals.some((one) => text.startsWith(one)),
+  );
+  terminal.print(formatPlanSummary({ ...model, warnings }, { hash }, terminal));
+}
+
+/** Throws if the run would be refused, which is only a warning in a preview. */
+function refuseBlockedPlan(terminal: Terminal, plan: Reported): void {
+  if (plan.refusals.length === 0) return;
+  showPlan(terminal, plan);
+  const remedy = "Nothing was changed. Repeat this command when that is resolved.";
+  throw new CliError(plan.refusals.join("\n"), EXIT.failed, remedy);
+}
+
+function showFailedPreview(terminal: Terminal, plan: Reported): DeployOutcome {
+  showPlan(terminal, plan);
+  return { state: "failed preview", plan };
+}
+
+/** Whether there is nothing to review. An `up` still records new stack outputs and aliases. */
+export const isPlanEmpty = ({ hash, model }: Reported): boolean =>
+  Object.keys(hash?.entries ?? {}).length === 0 && model.drift.length === 0;
+
+/** Whether `pulumi up` would change nothing, not even the state. */
+function isAlreadyRecorded(plan: WholePlan, exportedState: string | undefined): boolean {
+  const { changes, unread } = plan.model;
+  if (!isPlanEmpty(plan) || changes.length > 0 || unread.length > 0) return false;
+  return exportedState !== undefined && listUnrecorded(plan.savedPlan, exportedState).length === 0;
+}
+
+/** Reads the apps and the PVCs, unless the plan changes nothing. */
+async function takeBaselineOfPlan(
+  terminal: Terminal,
+  deployment: Deployment,
+  { model, leftOut }: WholePlan,
+  state: StackState | undefined,
+): Promise<DeployedSite["before"]> {
+  if (model.changes.length === 0 || deployment.isStep === true) return "unchanged";
+  return openSiteForBaseline(terminal, deployment, { state, leftOut });
+}
+
+/** Runs `pulumi up` with its progress, bound to the confirmation. */
+function runPlan(
+  terminal: Terminal,
+  deployment: Deployment,
+  { savedPlan, model, leftOut }: WholePlan,
+  confirmation: ConfirmedLosses,
+): Promise<PulumiRunOutput> {
+  const progress = followProgress(chooseProgressOutput(terminal), savedPlan, {
+    isKnown: (message) => isMessageInPlan(model, message),
+    planned: model.changes.map(({ urn }) => urn),
+  });
+  return runPulumiUp({ ...deployment, confirmation, leftOut }, progress);
+}
+
+/** Shows each cause of the failure, and the moves that it has interrupted. */
+function showFailedRun(terminal: Terminal, plan: WholePlan, run: PulumiRunOutput): DeployOutcome {
+  // Without problems, Pulumi has failed before its first event, and its last line says why.
+  const problems = problemsOfUp({ ...run, plan: plan.savedPlan });
+  if (problems.length > 0) {
+    terminal.print(formatFailedRun(problems, (text) => terminal.paint("red", text)));
+  }
+  if (run.isCancelled === true || problems.length === 0) {
+    for (const line of describeInterruptedMoves(plan.notices, run.events)) terminal.note(line);
+  }
+  const advice = run.isCancelled === true ? undefined : stateAccessRemedy(run.stderr);
+  if (advice !== undefined) terminal.note(advice);
+  return { state: "failed run", run };
+}
+
+/** Whether the plan already shows this message, as a warning or in its lines about Flux. */
+export function isMessageInPlan(
+  { warnings, flux }: PreviewModel,
+  { urn, text }: EngineDiagnostic,
+): boolean {
+  if (warnings.some((one) => one.text === text && one.resource === urnLabel(urn))) return true;
+  const ofFlux = flux === undefined ? [] : fluxPlanLines(flux);
+  const logged = addTargetToCommands(ofFlux.join("\n"), { stack: parseUrn(urn).stack });
+  return `${logged}\n`.startsWith(`${text}\n`);
+}
