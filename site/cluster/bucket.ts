@@ -1,7 +1,5 @@
 /** The address of the bucket for the backups, and those of its repositories. Pure. */
-import { BACKUP_PATH_SETTING } from "../../contract/claimBackups";
 import type { FaultAndRemedy } from "../../contract/faults";
-import type { SiteModel } from "../model";
 
 export const BACKUP_ADDRESS_REMEDY =
   "write s3:https://HOST/BUCKET for a bucket, or rest:https://HOST for a restic server";
@@ -55,7 +53,3 @@ export function withCopyFingerprint(ofStack: string, caFingerprint = ""): string
   const digits = caFingerprint.replaceAll(":", "").toLowerCase().slice(0, FINGERPRINT_DIGITS);
   return `${ofStack}.${digits || "new"}`;
 }
-
-/** Whether the site still has the backups of K8up. */
-export const hasBucketOnlyInTree = ({ cluster, gitOps }: SiteModel): boolean =>
-  cluster?.backup?.bucket === undefined && BACKUP_PATH_SETTING in (gitOps?.settings ?? {});

@@ -8,6 +8,7 @@ import { z } from "zod";
 import { tryReadFile } from "../../base/files";
 import { isAgePublicKey } from "../../contract/age";
 import {
+  BACKUP_PATH_SETTING,
   CLAIM_BACKUPS_DIRECTORY,
   CLUSTER_BACKUP_SETTING,
   STOPPED_MEMBERS_SETTING,
@@ -87,3 +88,7 @@ export function withClusterBackups(model: SiteModel): SiteModel {
   if (backup.recipients.length === 0) return expecting(backup.schedule);
   return { ...expecting(backup.schedule), cluster: { ...cluster, backup } };
 }
+
+/** Whether the site still has the backups of K8up. */
+export const hasBucketOnlyInTree = ({ cluster, gitOps }: SiteModel): boolean =>
+  cluster?.backup?.bucket === undefined && BACKUP_PATH_SETTING in (gitOps?.settings ?? {});

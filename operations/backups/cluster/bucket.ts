@@ -10,7 +10,7 @@ import {
   toResticCredentials,
 } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
-import { hasBucketOnlyInTree } from "../../../site/cluster/bucket";
+import { hasBucketOnlyInTree } from "../../../site/gitops/backups";
 import type { SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import { stackSecrets } from "../../pulumi/config";

@@ -6,6 +6,7 @@ import { z } from "zod";
 import { ProviderError, errorText } from "../../../base/errors";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { findProgram } from "../../../base/programs";
+import { goneHostRemedy } from "../../../base/remedies";
 import { Restic } from "../../../clients/backups/restic";
 import {
   BUCKET_IN_TREE,
@@ -49,7 +50,10 @@ function unreadError({ name }: Inputs, cause: string, remedy: string): ProviderE
 async function findOnHosts(context: Context, wanted: Inputs): Promise<NewestBackup[]> {
   const { backups, unread } = await listBackups(context.pool, context);
   for (const [host, why] of unread) {
-    const remedy = "Repeat the command when that host can be read.";
+    const remedy =
+      context.pool.closed(host) === "in maintenance"
+        ? `End the maintenance first. ${goneHostRemedy(host)}`
+        : "Repeat the command when that host can be read.";
     throw unreadError(wanted, `those on ${host} are not listed: ${why}`, remedy);
   }
   return backups.slice(-1).map(({ name, hosts }) => ({

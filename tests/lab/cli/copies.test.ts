@@ -270,7 +270,7 @@ describe("a copy of one VM", () => {
 
   soakTest("releases its locks if the job is cancelled", async () => {
     const running = start(["exec", ...project.copy("up", "a")]);
-    await running.printed(/MicroVm dev-1-web creating/);
+    await running.printed(/step 1 of \d+: /);
     send(-running.pid, "SIGINT");
     await running.ended;
     expect(await stackNames()).toEqual(["dev", "dev-1", "dev-3"]);
