@@ -63,10 +63,12 @@ test("the first stack claims the host; preview and up of a second stack name it"
 
 describe.each([false, true])("a state that lacks the host (shared: %s)", (shared) => {
   const wants = ["kc1", "kw1"].map((name) => ({ name, memoryMiB: 1 }));
+  // The tests share their provider, which logs each line once.
+  const old = shared ? "older" : "old";
 
   beforeEach(() => {
     mkdirSync(box.path("state/vms"));
-    for (const [name, stack] of Object.entries({ kc1: "lab", old: "lab", other: "prod" })) {
+    for (const [name, stack] of Object.entries({ kc1: "lab", [old]: "lab", other: "prod" })) {
       const record = makeOwnershipRecord(urnOf(stack, "MicroVm"), {});
       writeFileSync(box.path(`state/vms/${name}.json`), `${record}\n`);
     }
@@ -106,7 +108,7 @@ describe.each([false, true])("a state that lacks the host (shared: %s)", (shared
 
   test("leaves the VMs alone that the site does not have there", async () => {
     await lab.create("Hypervisor", await inputsOf(lab, { wants: [], shared }), true);
-    expect(await lab.logged("kc1, old")).toContain("They are not changed");
+    expect(await lab.logged(`kc1, ${old}.`)).toContain("They are not changed");
     expect(lab.logs.join()).not.toContain("takes them over");
   });
 });

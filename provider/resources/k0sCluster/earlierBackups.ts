@@ -48,6 +48,8 @@ function unreadError({ name }: Inputs, cause: string, remedy: string): ProviderE
 }
 
 async function findOnHosts(context: Context, wanted: Inputs): Promise<NewestBackup[]> {
+  // Only a cluster that the provider knows gets backups.
+  if (context.pool.config.cluster === undefined) return [];
   const { backups, unread } = await listBackups(context.pool, context);
   for (const [host, why] of unread) {
     const remedy =

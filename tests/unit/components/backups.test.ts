@@ -63,6 +63,14 @@ test.each([
   expect(Object.values(inputs)).not.toContain("hunter2");
 });
 
+test("GUARD: the cluster learns where the backups of an earlier one are", async () => {
+  const inputs = await inputsOf(model, "K0sCluster");
+  expect(inputs["backupRepository"]).toBe("s3:https://s3.example.org/b/pulumi-microvm.lab");
+  expect(inputs["backupCredentials"]).toMatchObject({
+    value: expect.stringContaining('"RESTIC_PASSWORD":"hunter2"'),
+  });
+});
+
 test("each setting of the bucket reaches the resource", async () => {
   const ca = "-----BEGIN CERTIFICATE----- AAAA -----END CERTIFICATE-----";
   const retention = { last: 1, hourly: 2, daily: 3, weekly: 4, monthly: 5, yearly: 6 };

@@ -17,7 +17,7 @@ afterEach(() => {
 
 const wordIn = (text: string): string | undefined => /CONSENT=(\S+)/.exec(text)?.[1];
 
-test("a backup on a host is refused in the preview and the up, until its word is given", async () => {
+test("a backup on a host stops the preview and the up, until its word is given", async () => {
   const operator = new ClusterOperator();
   operator.machines.backups.push("hv1");
   const says = /new, empty cluster, but the backup \S+ of an earlier one is on hv1\n.* recover/;
