@@ -41,7 +41,6 @@ const OPERATIONS = [
   "setup/init",
   "setup/init/inventory",
   "deploy",
-  "namesakes",
   "backups",
   "backups/cluster",
   "backups/claims/move",

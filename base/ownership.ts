@@ -22,9 +22,16 @@ const BY_SCRIPTS = ["digest", "phase", "bytes"];
 /** The record up to the phase, which its script adds: `{...,"phase":"`. */
 export function ownershipRecordPrefix(
   urn: string,
-  fields: Readonly<Record<string, string | boolean | object>>,
+  fields: Readonly<Record<string, string | number | boolean | object>>,
 ): string {
   return `${makeOwnershipRecord(urn, fields).slice(0, -1)},"phase":"`;
+}
+
+/** The same record with other values of these fields. Undefined removes one. */
+export function amendOwnershipRecord(text: string, fields: object): string {
+  const body = { ...bodyOf(text), ...fields };
+  const { phase, bytes } = parseRecord(text) ?? {};
+  return JSON.stringify({ ...body, digest: digestOf(body), phase, bytes });
 }
 
 /** The owner whose records are ours: the resource, also under its former name. */

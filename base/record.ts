@@ -1,6 +1,7 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
 import { fromJson } from "../contract/json";
+import { vmIdentitySchema } from "../contract/vmMarks";
 import { vmAddressesSchema } from "./addresses";
 import { ProviderError } from "./errors";
 
@@ -32,6 +33,7 @@ const recordSchema = z.object({
   member: z.string().optional(),
   /** The path of a volume's image. */
   image: z.string().optional(),
+  ...vmIdentitySchema.partial().shape,
   /** The controller that creates a cluster. This record is on its hypervisor. */
   founder: z.string().optional(),
   /** Only the record beside the data of a cluster has them, if `K0sCluster` wrote it. */

@@ -12,10 +12,12 @@ import type { DescribedArgs, ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
 import { refuseInlineProgram } from "./sdk/registration";
 
-/** The provider's configuration. `hosts` and `cluster` are JSON. */
+type JsonConfigKey = "hosts" | "cluster" | "backupCredentials";
+
+/** The provider's configuration. `hosts`, `cluster` and `backupCredentials` are JSON. */
 export type ProviderArgs = {
   [K in keyof ProviderConfig]:
-    | pulumi.Input<K extends "hosts" | "cluster" ? string : NonNullable<ProviderConfig[K]>>
+    | pulumi.Input<K extends JsonConfigKey ? string : NonNullable<ProviderConfig[K]>>
     | Extract<ProviderConfig[K], undefined>;
 } & InputDescriptions["Provider"];
 
@@ -30,6 +32,8 @@ export class Provider extends pulumi.ProviderResource {
       privateKey: args.privateKey === undefined ? undefined : pulumi.secret(args.privateKey),
       cluster: args.cluster,
       helm: args.helm,
+      backupRepository: args.backupRepository,
+      backupCredentials: args.backupCredentials,
     };
     super("microvm", name, config, opts);
   }

@@ -12,6 +12,7 @@ import { formatVmMarks, parseVmMarks } from "../contract/vmMarks";
 import type { VmMark } from "../contract/vmMarks";
 import type { ReadContext } from "./connections";
 import { contactableHosts } from "./guests";
+import type { KnownVmMark } from "./namesakes/verdict";
 
 type Action = "read" | "write" | "remove";
 
@@ -57,9 +58,22 @@ export async function removeRecoveryRecord(context: ReadContext): Promise<void> 
 export const hasRecoveryRecord = ({ recoveries = [] }: HostFacts, urn: string): boolean =>
   recoveries.includes(openRecoveryKey(urn));
 
-export async function readVmMarks(context: ReadContext): Promise<VmMark[]> {
-  const texts = await askHosts(context, { stack: vmMarksKey(context.urn), action: "read" });
-  return texts.flatMap(parseVmMarks);
+export async function readVmMarksOfHost(
+  context: ReadContext,
+  host: string,
+  { recoveries = [] }: HostFacts,
+): Promise<KnownVmMark[]> {
+  const stack = vmMarksKey(context.urn);
+  if (!recoveries.includes(stack)) return [];
+  const texts = await askHosts(context, { stack, action: "read" }, [host]);
+  return texts.flatMap(parseVmMarks).map((mark) => ({ ...mark, host }));
+}
+
+export async function readVmMarks(context: ReadContext): Promise<KnownVmMark[]> {
+  const marks = contactableHosts(context).map(async (host) =>
+    readVmMarksOfHost(context, host, await context.pool.get(host).read(context)),
+  );
+  return (await Promise.all(marks)).flat();
 }
 
 export async function writeVmMarks(context: ReadContext, marks: readonly VmMark[]): Promise<void> {

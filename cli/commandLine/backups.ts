@@ -76,8 +76,8 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--new-cluster", "build a lost cluster anew from Git, even if it has a backup")
     .option("--skip-unreadable", "go on without the backups that cannot be opened")
     .option(
-      "--lost-disk <hosts...>",
-      "these hosts still run NixOS, but have lost the disk that held /var/lib",
+      "--lost-disk <names...>",
+      "these hosts have lost the disk of /var/lib, or these volumes (VM.VOLUME) their image",
     )
     .option("--keep <vms...>", "keep these VMs, even if an earlier recovery has replaced them")
     .option(

@@ -55,6 +55,7 @@ export const NON_VM_DRIFT_FACTS = {
       mended: "error",
     },
     status: { what: "The image is missing, or work on it was interrupted.", mended: "error" },
+    identity: { what: "The record lacks the ID of the VM's disks.", mended: "recorded" },
     ownership: { what: "The ownership record is missing or was edited.", mended: "recorded" },
   },
   NixClosure: {

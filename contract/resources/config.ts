@@ -184,6 +184,17 @@ export const providerConfigSchema = z.object({
     .string()
     .optional()
     .describe("A private key in OpenSSH format. It is kept encrypted in the state."),
+  backupRepository: z
+    .string()
+    .optional()
+    .describe(
+      "The stack's repository in the bucket, which the guards of data read. " +
+        "Empty: its address is unknown. Default: none.",
+    ),
+  backupCredentials: z
+    .record(z.string(), z.string())
+    .optional()
+    .describe("The variables of restic for that repository. Default: none."),
   helm: z
     .string()
     .min(1)

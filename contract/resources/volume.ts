@@ -57,6 +57,10 @@ export const outputs = z.object({
         "interrupted; held: interrupted work still holds its VM; retained; unrecorded.",
     ),
   ownership: z.string().describe("owned, renamed, altered, missing or `owned by URN`."),
+  identity: z
+    .string()
+    .optional()
+    .describe("The generation and the ID of its VM's disks, which tell them from a namesake's."),
   content: z
     .string()
     .default(CONTENT_OK)

@@ -255,13 +255,17 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
 
 /** The last backups of each lost volume, unless the user has gone on without them. */
 function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
-  const { volumes, ends, facts } = claimCase;
+  const { volumes, ends, facts, step } = claimCase;
   if (fate.action === "deleted") return [];
   const since = ends[0]?.since ?? 0;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
   const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
+  // An interrupted recovery may not have given the claim that backup yet.
+  const isAwaited = ({ id }: ClaimSnapshot): boolean =>
+    fate.action === "restore" && step?.action === "restore" && id === step.snapshot;
   const isLeftBehind = (one: ClaimVolume): boolean =>
     one.since < since &&
+    !one.snapshots.some(isAwaited) &&
     !hasBackupAfter(one, since) &&
     (continuesChoice || (survives && one.bound === undefined));
   const snapshots = volumes

@@ -14,7 +14,7 @@ import { readRecordedState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import { removeLostMembers, setLostClusterAside } from "../../provider/commands/recover";
 import type { SurveyedMember } from "../../provider/commands/recover";
-import { hasLostCluster, listAbandonedInTheWay, listKeptVms } from "./losses";
+import { hasLostCluster, listOutdatedInState } from "./losses";
 import { CONTINUE_RECOVERY, changedSincePlan, runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
 import { surveySiteMembers } from "./site";
@@ -26,14 +26,11 @@ export async function removeLossesFromState({ flags, model, plan }: Recovery): P
   const { recorded } = plan.survey;
   const exported = await exportState(flags);
   if (recorded === undefined) return exported;
-  const misplaced = [...losses.newVms, ...losses.unreplaced, ...listKeptVms(plan.survey)].filter(
-    ({ name, host }) => (recorded.vms[name] ?? host) !== host,
-  );
   const repaired = withoutLostResources(exported, {
     lostHosts: model.hypervisors
       .filter(({ name }) => [...losses.gone, ...losses.reinstalled].includes(name))
       .flatMap(({ name, renamedFrom = name }) => [name, renamedFrom]),
-    lostVms: [...misplaced, ...listAbandonedInTheWay(plan.survey)].map(({ name }) => name),
+    lostVms: listOutdatedInState(plan.survey),
     endsCluster: losses.isClusterLost && backup?.verified.caFingerprint !== recorded.caFingerprint,
     hosts: providerHostsJson(model.hypervisors),
     cluster: model.cluster && clusterJson(model),

@@ -134,7 +134,7 @@ async function requireSameLosses(
     const survey = await surveySite(context, site, reading, options);
     const losses = findSiteLosses(survey);
     const listOld = (one: SiteSurvey): unknown[] =>
-      listAbandonedInTheWay(one).map(({ name, born, lastWrite }) => [name, born, lastWrite]);
+      listAbandonedInTheWay(one).map(({ name, identity }) => [name, identity]);
     if (!isDeepStrictEqual([losses, listOld(survey)], [plan.losses, listOld(earlier)])) {
       throw changedSincePlan("what is lost");
     }

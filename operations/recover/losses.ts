@@ -3,23 +3,28 @@
  *
  * Example: hv2 has `forget: true`, and the site now has kc1 and kw2 on hv1, which lacks them. So
  * both VMs are lost. kc1 was the only controller, so the cluster is lost too. The same holds if hv1
- * has VMs of these names that the site has abandoned: namesakes/identity.ts.
+ * has VMs of these names that the site has abandoned: observation/namesakes/verdict.ts.
  */
 import { moveRecordPath } from "../../clients/host/vmPlace";
 import { quorumSize } from "../../clients/k0s/members";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
-import type { VmMark } from "../../contract/vmMarks";
+import { makeVmIdentity, toVmMark } from "../../contract/vmMarks";
+import type { VmIdentity, VmMark } from "../../contract/vmMarks";
 import type { SurveyedMember } from "../../provider/commands/recover";
-import type { AbandonedController } from "../backups/cluster/lines";
-import type { WitnessBackups } from "../namesakes/witnesses";
+import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
 import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost } from "./cluster/survey";
-import { judgeFoundVms, listKnownMarks } from "../namesakes/identity";
-import type { JudgedVm } from "../namesakes/identity";
-import type { RecordedVm } from "../namesakes/survey";
-import { refuseDoubtfulVms, refuseLiveAbandonedVms, refuseUnfitChoices } from "./vmText";
+import { lostImageRemedy } from "../../observation/namesakes/reasons";
+import { judgeFoundVms } from "../../observation/namesakes/verdict";
+import type { JudgedVm, KnownVmMark, RecordedVm } from "../../observation/namesakes/verdict";
+import {
+  refuseDoubtfulVms,
+  refuseLiveAbandonedVms,
+  refuseUnfitChoices,
+  repeatWith,
+} from "./vmText";
 import type { OwnerChoices } from "./vmText";
 
 export interface PlacedVm {
@@ -39,6 +44,13 @@ export interface RecordedSite {
   caFingerprint: string | undefined;
 }
 
+export interface WitnessBackups {
+  /** Those of the cluster that could be listed. Their tags have marks. */
+  backups: readonly ClusterBackupName[];
+  /** The bucket or a host has not answered. */
+  hasUnlistedBackups?: boolean;
+}
+
 /** The site as it was read, with each VM that has the right name. */
 export interface SiteReading extends WitnessBackups {
   /** The hosts with `forget: true`. */
@@ -51,10 +63,10 @@ export interface SiteReading extends WitnessBackups {
   /** Undefined without a state. */
   recorded: RecordedSite | undefined;
   /** Those on the hosts. */
-  marks: VmMark[];
+  marks: KnownVmMark[];
 }
 
-/** Its hosts and members lack the abandoned VMs. */
+/** Its hosts lack the abandoned VMs, and those with a lost image. */
 export interface SiteSurvey extends SiteReading {
   judged: JudgedVm[];
   choices: OwnerChoices;
@@ -72,40 +84,42 @@ export interface SiteLosses {
   isClusterLost: boolean;
 }
 
-const clockOfSite = ({ hosts }: SiteReading): number =>
-  Math.min(...hosts.map(({ clockSeconds }) => clockSeconds));
-
 /** Whether a host may have taken the successors of the VMs with it. */
 export const hasLostHost = ({ forgotten, hosts }: SiteReading): boolean =>
   forgotten.length > 0 || hosts.some(({ hasRecords }) => !hasRecords);
 
+const listKnownMarks = ({ marks, backups }: SiteReading): KnownVmMark[] => [
+  ...marks,
+  ...backups.flatMap((one) => one.marks ?? []),
+];
+
 /** Tells the site's VMs from their namesakes. All further decisions see only the former. */
 export function leaveOutAbandonedVms(reading: SiteReading, choices: OwnerChoices): SiteSurvey {
-  const { hosts, vms, members, recorded, marks, backups } = reading;
+  const { hosts, vms, members, recorded } = reading;
   const judged = judgeFoundVms({
     found: hosts.flatMap(({ found }) => found),
     placed: Object.fromEntries(vms.map(({ name, host }) => [name, host])),
-    controllers: members.filter(({ role }) => isController(role)).map(({ name }) => name),
     recorded: recorded?.identities,
-    marks,
-    backups,
-    hasUnlistedBackups: reading.hasUnlistedBackups === true && hasLostHost(reading),
+    marks: listKnownMarks(reading),
+    hasLostHost: hasLostHost(reading),
+    hasUnlistedBackups: reading.hasUnlistedBackups === true,
     keep: choices.keep ?? [],
     abandon: choices.abandon ?? [],
-    now: clockOfSite(reading),
   });
-  const isAbandoned = (vm: string, host: string): boolean =>
-    judged.some((one) => one.name === vm && one.host === host && one.verdict === "abandoned");
+  const isAmong = (all: readonly JudgedVm[], vm: string, host: string): boolean =>
+    all.some((one) => one.name === vm && one.host === host);
+  const abandoned = judged.filter(({ verdict }) => verdict === "abandoned");
+  const unusable = [...abandoned, ...listVmsWithLostImages({ judged, vms })];
   return {
     ...reading,
     judged,
     choices,
     hosts: hosts.map((host) => {
-      const own = Object.entries(host.vms).filter(([vm]) => !isAbandoned(vm, host.name));
+      const own = Object.entries(host.vms).filter(([vm]) => !isAmong(unusable, vm, host.name));
       return { ...host, vms: Object.fromEntries(own) };
     }),
     members: members.map((member): SurveyedMember => {
-      if (!isAbandoned(member.name, member.host)) return member;
+      if (!isAmong(abandoned, member.name, member.host)) return member;
       const unread = { caFingerprint: undefined, peers: undefined, isBeingRestored: false };
       return { ...member, ...unread, data: "no", answers: false, isReachable: false };
     }),
@@ -113,14 +127,30 @@ export function leaveOutAbandonedVms(reading: SiteReading, choices: OwnerChoices
 }
 
 /** The VMs that a host has where the site places them. */
-export const listPlacedVms = ({ judged, vms }: SiteSurvey): JudgedVm[] =>
+export const listPlacedVms = ({ judged, vms }: Pick<SiteSurvey, "judged" | "vms">): JudgedVm[] =>
   judged.filter((one) => vms.some(({ name, host }) => name === one.name && host === one.host));
 
 export const listAbandonedInTheWay = (survey: SiteSurvey): JudgedVm[] =>
   listPlacedVms(survey).filter(({ verdict }) => verdict === "abandoned");
 
+export const listVmsWithLostImages = (survey: Pick<SiteSurvey, "judged" | "vms">): JudgedVm[] =>
+  listPlacedVms(survey).filter(
+    ({ verdict, volumes }) => verdict !== "abandoned" && volumes.some(({ isMissing }) => isMissing),
+  );
+
+export const listMissingVolumes = ({ volumes }: JudgedVm): string[] =>
+  volumes.filter(({ isMissing }) => isMissing).map(({ key }) => key);
+
 export const listKeptVms = (survey: SiteSurvey): JudgedVm[] =>
   listPlacedVms(survey).filter(({ name }) => survey.choices.keep?.includes(name));
+
+/** The VMs that get new disks in place, and those that a state may have on another host. */
+export function listOutdatedInState(survey: SiteSurvey): string[] {
+  const { vms, recorded } = survey;
+  const misplaced = vms.filter(({ name, host }) => (recorded?.vms[name] ?? host) !== host);
+  const inPlace = [...listAbandonedInTheWay(survey), ...listVmsWithLostImages(survey)];
+  return [...misplaced, ...inPlace].map(({ name }) => name);
+}
 
 export const listAbandonedControllers = ({ judged, members }: SiteSurvey): AbandonedController[] =>
   judged.filter(
@@ -129,28 +159,53 @@ export const listAbandonedControllers = ({ judged, members }: SiteSurvey): Aband
       members.some(({ name, role }) => name === one.name && isController(role)),
   );
 
-/** All known marks, and those of the VMs that this recovery keeps, or replaces with `newVms`. */
-export function listMarksOfRecovery(
+/**
+ * What a recovery writes before its first change: all known marks, the identities that the new VMs
+ * will replace, and the owner's word. A lost VM gets no successor here, because its host may return
+ * until one exists. `draw`: makes an ID.
+ */
+export function planVmMarks(
   survey: SiteSurvey,
-  { newVms }: { newVms: readonly { name: string }[] },
-): VmMark[] {
-  const at = clockOfSite(survey);
-  // A VM can be absent while its volumes are there, for example after an interrupted recovery.
-  const continued = listPlacedVms(survey).filter(({ verdict }) => verdict !== "abandoned");
-  const replaced = newVms.filter(({ name }) => !continued.some((one) => one.name === name));
-  return [
-    ...replaced.map(({ name }) => ({ vm: name, at })),
-    ...listKeptVms(survey).map(({ name, born }) => ({ vm: name, at, born })),
-    ...listKnownMarks(survey),
-  ];
+  { newVms }: SiteLosses,
+  draw: () => Pick<VmIdentity, "vmId" | "since">,
+): { marks: VmMark[]; kept: (JudgedVm & { identity: VmIdentity })[] } {
+  const known = listKnownMarks(survey);
+  const listIdentities = (vm: string): (VmIdentity | undefined)[] => {
+    const inState = survey.recorded?.identities[vm];
+    const all = [
+      ...known.filter((mark) => mark.vm === vm),
+      ...survey.judged.filter(({ name }) => name === vm),
+      ...(inState ? [inState] : []),
+    ];
+    return all.map(({ identity }) => identity);
+  };
+  const kept = listKeptVms(survey).map((vm) => ({
+    ...vm,
+    identity: makeVmIdentity(listIdentities(vm.name), { ...draw(), isKept: true }),
+  }));
+  // No disks have these identities. They make a repeated run judge the old VMs in the same way.
+  const byOwner = survey.judged.filter(
+    ({ verdict, reason }) => verdict === "abandoned" && reason === "owner",
+  );
+  const planned = newVms
+    .filter(
+      ({ name }) => byOwner.some((vm) => vm.name === name) && !survey.choices.keep?.includes(name),
+    )
+    .map(({ name }) => toVmMark(name, makeVmIdentity(listIdentities(name), draw())));
+  const replaced = newVms.flatMap(({ name }) =>
+    listIdentities(name).flatMap((identity) => (identity ? toVmMark(name, identity) : [])),
+  );
+  const ofKept = kept.map(({ name, identity }) => toVmMark(name, identity));
+  return { marks: [...known, ...replaced, ...planned, ...ofKept], kept };
 }
 
 export function findSiteLosses(survey: SiteSurvey): SiteLosses {
   const { forgotten, hosts, vms, recorded, judged, choices } = survey;
   refuseUnmountedDisks(survey, choices.lostDisk ?? []);
   const placed = listPlacedVms(survey);
-  refuseUnfitChoices(choices, placed);
+  refuseUnfitChoices(choices, judged, placed);
   refuseDoubtfulVms(placed, choices);
+  refuseMissingImages(listVmsWithLostImages(survey), choices.lostDisk ?? []);
   const absent = vms.filter(({ name, host }) => {
     const own = hosts.find((one) => one.name === host);
     return own === undefined ? forgotten.includes(host) : !(name in own.vms);
@@ -161,7 +216,7 @@ export function findSiteLosses(survey: SiteSurvey): SiteLosses {
     newVms: absent.filter(({ host }) => !forgotten.includes(host)),
     unreplaced: absent.filter(({ host }) => forgotten.includes(host)),
   };
-  for (const vm of absent) refuseSurvivorElsewhere(vm, hosts);
+  for (const vm of absent) refuseSurvivorElsewhere(vm, survey);
   for (const vm of vms) refuseOutdatedCopy(vm, hosts);
   refuseLiveAbandonedVms(judged, placed, choices);
   return { ...losses, isClusterLost: hasLostCluster(survey) };
@@ -185,7 +240,29 @@ function refuseUnmountedDisks({ hosts, recorded }: SiteSurvey, lostDisks: readon
   refuseRecovery(
     `the records on ${list(names)} are gone, but NixOS was not installed again`,
     "If the disk of /var/lib is only not mounted, mount it. If that disk is lost, run: " +
-      ownCommand(`recover --lost-disk ${names.join(" ")}`),
+      ownCommand(`recover --lost-disk ${[...new Set([...lostDisks, ...names])].join(" ")}`),
+  );
+}
+
+/** Only the owner knows whether an image is lost, or only moved or not mounted. */
+function refuseMissingImages(vms: readonly JudgedVm[], lostDisks: readonly string[]): void {
+  const running = vms.find(({ isRunning }) => isRunning);
+  if (running !== undefined) {
+    refuseRecovery(
+      `the image of ${list(listMissingVolumes(running))} is missing on ${running.host}, but ` +
+        `${running.name} still runs, and may have it open`,
+      `To see how to keep that data: ${ownCommand("up")}`,
+    );
+  }
+  const unconfirmed = vms.flatMap(({ host, volumes }) =>
+    volumes
+      .filter(({ key, isMissing }) => isMissing && !lostDisks.includes(key))
+      .map(({ key, image }) => ({ key, title: `${key} (${image} on ${host})` })),
+  );
+  if (unconfirmed.length === 0) return;
+  refuseRecovery(
+    `the image of ${list(unconfirmed.map(({ title }) => title))} is missing`,
+    lostImageRemedy([...lostDisks, ...unconfirmed.map(({ key }) => key)]),
   );
 }
 
@@ -200,12 +277,19 @@ function refuseOutdatedCopy({ name, host }: PlacedVm, hosts: readonly SurveyedHo
   );
 }
 
-function refuseSurvivorElsewhere({ name, host }: PlacedVm, hosts: readonly SurveyedHost[]): void {
-  const other = hosts.find(({ vms }) => name in vms);
+function refuseSurvivorElsewhere({ name, host }: PlacedVm, survey: SiteSurvey): void {
+  const other = survey.hosts.find(({ vms }) => name in vms)?.name;
   if (other === undefined) return;
+  const judged = survey.judged.find((vm) => vm.name === name && vm.host === other);
+  const remedy = `Set hypervisor: ${other} for it. You can move it after the recovery.`;
+  const place = `the site has it on ${host}, but it is on ${other}`;
+  if (judged === undefined || judged.verdict === "own") {
+    refuseRecovery(`${name} is not lost: ${place}`, remedy);
+  }
   refuseRecovery(
-    `${name} is not lost: the site has it on ${host}, but it is on ${other.name}`,
-    `Set hypervisor: ${other.name} for it. You can move it after the recovery.`,
+    `${name} may not be lost: ${place}`,
+    `${remedy}\n  If an earlier recovery has replaced the VM on ${other}:\n  ` +
+      repeatWith(survey.choices, "abandon", [`${other}/${name}`]),
   );
 }
 

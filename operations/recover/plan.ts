@@ -23,7 +23,7 @@ import { refuseRecovery } from "../terminal/errors";
 import { silentTerminal } from "../terminal/terminal";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { planClaimsForRecovery } from "./claimPlan";
-import { hasLostCeph } from "./cluster/ceph";
+import { hasLostCeph, isCephStillLost } from "./cluster/ceph";
 import { surveyVolumes } from "./cluster/volumes";
 import type { SurveyedVolume } from "./cluster/volumes";
 import {
@@ -31,6 +31,7 @@ import {
   listAbandonedControllers,
   listAbandonedInTheWay,
   listKeptVms,
+  listOutdatedInState,
   requireReplaceableCluster,
 } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
@@ -109,7 +110,8 @@ export async function planRecovery(
   const facts = await observeClaimFacts(context, search, known, { recovery, lostVms, objects });
   const claims = planClaimsForRecovery(facts);
   refuseUnreadWorkers(survey, facts, claims);
-  const isCephLost = await hasLostCeph(context, model, lostVms);
+  const isCephLost =
+    isCephStillLost(record, known.all) || (await hasLostCeph(context, model, lostVms));
   const remarks = [...new Set(search.remarks)];
   return { survey, losses, backup, facts, claims, isCephLost, record, remarks };
 }
@@ -163,12 +165,10 @@ async function readVolumesOfBackup(
 }
 
 export function hasLostMachines(survey: SiteSurvey, losses: SiteLosses): boolean {
-  const { recorded } = survey;
-  const { gone, reinstalled, newVms, isClusterLost } = losses;
-  // An older state can lack the host on which a VM was lost.
-  const hasMoved = newVms.some(({ name, host }) => (recorded?.vms[name] ?? host) !== host);
-  const exchanged = [...listAbandonedInTheWay(survey), ...listKeptVms(survey)];
-  return isClusterLost || hasMoved || gone.length + reinstalled.length + exchanged.length > 0;
+  const { gone, reinstalled, isClusterLost } = losses;
+  const outdated = listOutdatedInState(survey);
+  const kept = listKeptVms(survey);
+  return isClusterLost || [gone, reinstalled, outdated, kept].some((all) => all.length > 0);
 }
 
 /** A VM that no host has can still have its images, for example after a destroy. */
@@ -187,14 +187,14 @@ export function vmsWithoutDisks(survey: SiteSurvey, losses: SiteLosses): string[
 async function surveyAppVolumes(
   context: Context,
   model: SiteModel,
-  { survey, losses }: Damage,
+  { survey, losses, record }: Damage,
   volumes: readonly PersistentVolume[],
 ): Promise<SurveyedVolume[]> {
   const vms = vmsWithoutDisks(survey, losses);
   const giteaClaim = giteaClaimInSite(model);
   const ofApps = volumes.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaClaim);
   const hasApi = survey.members.some(({ answers }) => answers);
-  const isCephLost = await hasLostCeph(context, model, vms);
+  const isCephLost = isCephStillLost(record, volumes) || (await hasLostCeph(context, model, vms));
   return surveyVolumes(context, ofApps, { vms, hasApi, isCephLost });
 }
 

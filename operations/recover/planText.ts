@@ -4,7 +4,7 @@ import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { describeClaimFate, describeUnknownClaims, describeUnusedData } from "./claimText";
-import { hasLostHost, listPlacedVms } from "./losses";
+import { hasLostHost, listMissingVolumes, listPlacedVms, listVmsWithLostImages } from "./losses";
 import type { RecoveryPlan } from "./plan";
 import { describeJudgedVms } from "./vmText";
 
@@ -61,7 +61,9 @@ function headLines({ survey, losses, record }: RecoveryPlan): string[] {
   return lines.length > 0 ? lines : ["All hosts answer, but data is lost."];
 }
 
-function vmRows({ losses: { newVms, unreplaced } }: RecoveryPlan): Row[] {
+function vmRows({ survey, losses }: RecoveryPlan): Row[] {
+  const damaged = listVmsWithLostImages(survey);
+  const newVms = losses.newVms.filter((vm) => !damaged.some(({ name }) => name === vm.name));
   const rows = [...new Set(newVms.map(({ host }) => host))].map((host): Row => {
     const names = newVms.filter((vm) => vm.host === host).map(({ name }) => name);
     const kept = names.length > 1 ? "their names and addresses" : "its name and address";
@@ -69,7 +71,11 @@ function vmRows({ losses: { newVms, unreplaced } }: RecoveryPlan): Row[] {
   });
   return [
     ...rows,
-    ...unreplaced.map(({ name, host }): Row => [name, `not replaced: the site has it on ${host}`]),
+    ...damaged.flatMap(listMissingVolumes).map((key): Row => [key, "a new, empty image"]),
+    ...losses.unreplaced.map(({ name, host }): Row => [
+      name,
+      `not replaced: the site has it on ${host}`,
+    ]),
   ];
 }
 

@@ -6,12 +6,12 @@ import { readFluxSubmodules } from "../../components/gitops/checks";
 import { hostCapacityInputs, hostLinks } from "../../components/vmInputs";
 import type { GitOpsReading } from "../../gitops/readGitOps";
 import { inspectGitCheckout } from "../../gitops/repository";
+import type { FoundVm } from "../../observation/namesakes/survey";
 import type { Context } from "../../provider/lifecycle/resource";
 import type { SiteModel } from "../../site/model";
 import { runHostCheck, collectHostDemand } from "../../provider/commands/hostChecks";
 import { refuseRecovery } from "../terminal/errors";
 import type { SiteLosses } from "./losses";
-import type { FoundVm } from "../namesakes/survey";
 
 /** `abandoned`: the VMs whose images stay beside the new ones. */
 export async function refuseCrowdedHosts(
@@ -24,8 +24,10 @@ export async function refuseCrowdedHosts(
     const { name: host, checks } = hypervisor;
     if (!newVms.some((vm) => vm.host === host)) continue;
     const read = await context.pool.get(host).read(context);
-    const old = abandoned.flatMap((vm) => (vm.host === host ? vm.images : []));
-    const images = new Map([...read.images].filter(([path]) => !old.includes(path)));
+    const old = abandoned.flatMap((vm) => (vm.host === host ? vm.volumes : []));
+    const images = new Map(
+      [...read.images].filter(([path]) => !old.some(({ image }) => image === path)),
+    );
     const facts = { ...read, images };
     const own = vms.filter((vm) => vm.hypervisor === host);
     const wanted = { ...hostLinks(hypervisor), ...hostCapacityInputs(hypervisor, own), host };

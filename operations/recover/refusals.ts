@@ -4,6 +4,7 @@ import { stopsApi } from "../../contract/stoppedCluster";
 import type { SiteModel } from "../../site/model";
 import { CliError, EXIT, refuseRecovery } from "../terminal/errors";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
+import { listVmsWithLostImages } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { unreadHostRemedy } from "./site";
 
@@ -65,11 +66,15 @@ export function refuseUnfitKeys(
 
 /** A backup must not take the place of a directory that a stopped worker may have. */
 export function refuseUnreadWorkers(
-  { members }: SiteSurvey,
+  survey: SiteSurvey,
   { unreadVms, snapshots }: ClaimFacts,
   claims: readonly PlannedClaim[],
 ): void {
-  const worker = members.find(({ name }) => unreadVms.includes(name));
+  // One with a lost image cannot start before the recovery. Its PVCs are judged afterwards.
+  const damaged = listVmsWithLostImages(survey).map(({ name }) => name);
+  const worker = survey.members.find(
+    ({ name }) => unreadVms.includes(name) && !damaged.includes(name),
+  );
   const isNeeded = claims.some(
     (one) =>
       one.action === "undecided" && one.doubt === "disk not read" && snapshots.has(one.claim),

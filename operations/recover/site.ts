@@ -5,15 +5,17 @@ import { goneHostRemedy } from "../../base/remedies";
 import { k0sDataVolumes } from "../../components/providerInputs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
+import { findHighestIdentity, parseVmIdentity } from "../../contract/vmMarks";
 import type { Context } from "../../provider/lifecycle/resource";
 import { readVmMarks } from "../../observation/recoveryRecord";
+import type { RecordedVm } from "../../observation/namesakes/verdict";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { findAnsweringAddresses, surveyMembers } from "../../provider/commands/recover";
 import type { SurveyedMember } from "../../provider/commands/recover";
 import type { SiteModel } from "../../site/model";
-import { listBackupsAsWitnesses } from "../namesakes/witnesses";
-import type { WitnessBackups } from "../namesakes/witnesses";
+import { findClusterBackups } from "../backups/cluster/search";
 import { selectResources } from "../pulumi/resources";
+import type { ExportedResource } from "../pulumi/stacks";
 import type { SiteAccess } from "../stack/siteHosts";
 import { withRevealedSecrets } from "../stack/stack";
 import type { StackState } from "../stack/state";
@@ -21,8 +23,7 @@ import { refuseRecovery } from "../terminal/errors";
 import { surveyHostForRecovery } from "./cluster/survey";
 import type { SurveyedHost } from "./cluster/survey";
 import { leaveOutAbandonedVms } from "./losses";
-import type { RecordedSite, SiteLosses, SiteReading, SiteSurvey } from "./losses";
-import { listRecordedVms } from "../namesakes/survey";
+import type { RecordedSite, SiteLosses, SiteReading, SiteSurvey, WitnessBackups } from "./losses";
 import type { OwnerChoices } from "./vmText";
 
 export const surveySiteMembers = (
@@ -49,6 +50,19 @@ export async function surveySite(
   );
 }
 
+/** Refuses nothing: a later step does, if it needs the backups. */
+async function listBackupsAsWitnesses(
+  context: Context,
+  { model, flags, signal }: SiteAccess,
+  scratch: string,
+): Promise<WitnessBackups> {
+  if (model.cluster === undefined) return { backups: [] };
+  const remarks: string[] = [];
+  const search = { model, flags, scratch, signal, skipsUnreadable: true, remarks };
+  const backups = await findClusterBackups(context, search);
+  return { backups, hasUnlistedBackups: remarks.length > 0 };
+}
+
 /** Whether each host of the state has its VMs. Then no namesake can have taken the place of one. */
 export function isAsRecorded({
   recorded,
@@ -71,12 +85,14 @@ export async function readSite(
   { model, config }: SiteAccess,
   state: StackState | undefined,
 ): Promise<Omit<SiteReading, "backups">> {
+  const forgotten = model.hypervisors.filter(({ forget }) => forget).map(({ name }) => name);
   const open = model.hypervisors.filter(({ forget, maintenance }) => !forget && !maintenance);
   if (open.length === 0) {
     refuseRecovery(
       "each hypervisor has forget: true or maintenance: true",
-      "Remove that key from a host that is installed again, and set its new hostKey. " +
-        "Or add a host.",
+      "If one of them is back, remove that key from it, and give it the VMs. The recovery keeps " +
+        "its old disks.\n  Otherwise, add a host. Or install one again, which erases its disks, " +
+        "and set its new hostKey in place of that key.",
     );
   }
   const running = model.vms.filter((vm) => vm.running).map(({ name }) => name);
@@ -84,22 +100,71 @@ export async function readSite(
     open.map(({ name }) => surveyHostForRecovery(context, name, running)),
   );
   const hosts = answers.map((host): SurveyedHost => {
-    if ("silence" in host) refuseRecovery(host.silence, unreadHostRemedy(host.name));
-    return host;
+    if (!("silence" in host)) return host;
+    refuseRecovery(host.silence, unreadHostRemedy(host.name, forgotten));
   });
   return {
-    forgotten: model.hypervisors.filter(({ forget }) => forget).map(({ name }) => name),
+    forgotten,
     hosts,
     vms: model.vms.map(({ name, hypervisor, ip }) => ({ name, host: hypervisor, address: ip })),
-    members: await surveySiteMembers(context, model),
+    members: withoutLostK0sData(await surveySiteMembers(context, model), hosts, model),
     marks: await readVmMarks(context),
     recorded: state && readRecordedSite(state, config),
   };
 }
 
+/** The survey of a stopped member takes a missing image for one that it cannot read. */
+function withoutLostK0sData(
+  members: readonly SurveyedMember[],
+  hosts: readonly SurveyedHost[],
+  { vms }: SiteModel,
+): SurveyedMember[] {
+  const dataVolumes = k0sDataVolumes(vms);
+  const found = hosts.flatMap((host) => host.found);
+  return members.map((member) => {
+    const own = found.find(({ name, host }) => name === member.name && host === member.host);
+    const volume = own?.volumes.find(({ image }) => image === dataVolumes[member.name]?.image);
+    return volume?.isMissing === true ? { ...member, data: "no" } : member;
+  });
+}
+
 /** Without the advice of `maintenance`, with which a recovery could not go on. */
-export const unreadHostRemedy = (host: string): string =>
-  `If ${host} comes back, nothing on it is lost: start it.\n  ${goneHostRemedy(host)}`;
+export function unreadHostRemedy(host: string, forgotten: readonly string[] = []): string {
+  const lines = [`If ${host} comes back, nothing on it is lost: start it.`, goneHostRemedy(host)];
+  const ifBack = (other: string): string =>
+    `If ${other} is back, remove its forget: true, and it can take the VMs. Do not install it ` +
+    "again: its old disks may have last writes, and the recovery keeps them.";
+  return [...lines, ...forgotten.map(ifBack)].join("\n  ");
+}
+
+/** The volumes count too, because the state has them before their VM. */
+function listRecordedVms(
+  resources: readonly ExportedResource[],
+  config: ProviderConfig,
+): Record<string, RecordedVm> {
+  const parts = [
+    ...selectResources(resources, "Volume").map((one) => ({
+      ...one,
+      vm: one.inputs.vm,
+      identity: parseVmIdentity(one.outputs.identity),
+    })),
+    ...selectResources(resources, "MicroVm").map((one) => ({
+      ...one,
+      vm: one.inputs.name,
+      identity: undefined,
+    })),
+  ];
+  const recorded: Record<string, RecordedVm> = {};
+  for (const { vm = "", inputs, outputs, identity } of parts) {
+    const known = (recorded[vm] ??= { hosts: [], machineId: inputs.machineId });
+    known.identity = findHighestIdentity([known.identity, identity]);
+    // The input `movedFrom` can stay in the site long after the move.
+    for (const host of [inputs.host, outputs.movedFrom]) {
+      if (host !== undefined) known.hosts.push(hostNameNow(config, host));
+    }
+  }
+  return recorded;
+}
 
 function readRecordedSite(state: StackState, now: ProviderConfig): RecordedSite {
   const { resources, config } = state;

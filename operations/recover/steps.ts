@@ -29,7 +29,7 @@ import type { RecoveryPlan } from "./plan";
 import { isRecordRecent } from "./record";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
-import { markJudgedVms, markReplacedVms, setAbandonedVmsAside } from "./vmSteps";
+import { giveUpLostImages, markJudgedVms, markReplacedVms, setAbandonedVmsAside } from "./vmSteps";
 
 const APPS_SECONDS = 300;
 
@@ -49,6 +49,7 @@ export async function carryOutRecovery(
   await markJudgedVms(recovery);
   await recordBeginning(recovery);
   await setAbandonedVmsAside(recovery);
+  await giveUpLostImages(recovery);
   const state = await removeLossesFromState(recovery);
   if (plan.losses.isClusterLost) {
     await startMachines(recovery, state);
@@ -71,7 +72,8 @@ export async function carryOutRecovery(
   };
 }
 
-function buildRecord({ survey, losses, claims, record, facts }: RecoveryPlan): RecoveryRecord {
+function buildRecord(plan: RecoveryPlan): RecoveryRecord {
+  const { survey, losses, claims, record, facts } = plan;
   const seconds = Math.min(...survey.hosts.map(({ clockSeconds }) => clockSeconds));
   const continues = facts.recovery?.state === "continued";
   // The consent to Flux's deletions ends with the validity of the record.
@@ -81,6 +83,8 @@ function buildRecord({ survey, losses, claims, record, facts }: RecoveryPlan): R
     since: continues && record ? record.since : new Date(seconds * 1000).toISOString(),
     isClusterReplaced: losses.isClusterLost || wasReplaced,
     lostVms: [...new Set([...(record?.lostVms ?? []), ...vmsWithoutDisks(survey, losses)])],
+    // A new cluster gets a new Ceph.
+    isCephLost: plan.isCephLost && facts.cluster.state !== "new",
     claims: claims.flatMap((one: ClaimFate) => (isClaimStep(one) ? one : [])),
   } satisfies RecoveryRecord);
 }

@@ -5,49 +5,76 @@ import {
   VM_MARKS_ANNOTATION,
   formatVmMarks,
   parseVmMarks,
+  toVmMark,
 } from "../../contract/vmMarks";
 import { patchObject } from "../../clients/kube/volumes";
 import type { VmMark } from "../../contract/vmMarks";
+import { contactableHosts } from "../../observation/guests";
+import { listFoundVms } from "../../observation/namesakes/survey";
 import { readVmMarks, writeVmMarks } from "../../observation/recoveryRecord";
-import { setAbandonedVmAside } from "../../provider/commands/recover";
+import {
+  drawVmId,
+  giveUpImages,
+  setAbandonedVmAside,
+  writeVmIdentity,
+} from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
 import { lastOwnBackupSeconds } from "../backups/cluster/lines";
-import { findVmsOnHosts } from "../namesakes/witnesses";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
-import { listAbandonedInTheWay, listMarksOfRecovery } from "./losses";
+import {
+  listAbandonedInTheWay,
+  listMissingVolumes,
+  listVmsWithLostImages,
+  planVmMarks,
+} from "./losses";
 import type { Recovery } from "./runs";
 
 const MARKED_NAMESPACE = "/api/v1/namespaces/kube-system";
 
 /** These marks come before any change, so that a repeated run judges the VMs in the same way. */
 export function markJudgedVms(recovery: Recovery): Promise<void> {
-  const { survey } = recovery.plan;
-  const marks = listMarksOfRecovery(survey, { newVms: listAbandonedInTheWay(survey) });
-  return withSiteHosts(recovery, (context) => writeVmMarks(context, marks));
+  const { survey, losses } = recovery.plan;
+  const { marks, kept } = planVmMarks(survey, losses, drawVmId);
+  return withSiteHosts(recovery, async (context) => {
+    // The disks come first. Otherwise, the mark of a kept VM would tell of its successor.
+    for (const vm of kept) await writeVmIdentity(context, vm);
+    await writeVmMarks(context, marks);
+  });
 }
 
 export function setAbandonedVmsAside(recovery: Recovery): Promise<void> {
   const { survey } = recovery.plan;
   return withSiteHosts(recovery, async (context) => {
     for (const vm of listAbandonedInTheWay(survey)) {
-      await setAbandonedVmAside(context, { ...vm, until: lastOwnBackupSeconds(vm) });
+      const until = lastOwnBackupSeconds(vm);
+      await setAbandonedVmAside(context, { ...vm, since: vm.since ?? until, until });
       recovery.terminal.print(`The disks of the old ${vm.name} are set aside on ${vm.host}.`);
     }
   });
 }
 
-/** A lost VM is marked only when its successor exists. Until then, its host may still return. */
-export function markReplacedVms(recovery: Recovery): Promise<void> {
-  const { model, record } = recovery;
+/** Lets the next `up` make new images. The other volumes of these VMs keep their data. */
+export function giveUpLostImages(recovery: Recovery): Promise<void> {
   return withSiteHosts(recovery, async (context) => {
-    const successors = (await findVmsOnHosts(context, [])).filter(
-      ({ name, host }) =>
-        record.lostVms.includes(name) &&
-        model.vms.some((vm) => vm.name === name && vm.hypervisor === host),
-    );
+    for (const vm of listVmsWithLostImages(recovery.plan.survey)) {
+      await giveUpImages(context, vm, listMissingVolumes(vm));
+    }
+  });
+}
+
+/** Tells all hosts and the cluster of the successors, whose disks have their generation already. */
+export function markReplacedVms(recovery: Recovery): Promise<void> {
+  const { model } = recovery;
+  return withSiteHosts(recovery, async (context) => {
     const marks = await readVmMarks(context);
-    marks.push(...successors.map(({ name, born }) => ({ vm: name, at: born })));
+    for (const host of contactableHosts(context)) {
+      const facts = await context.pool.get(host).read(context);
+      for (const { name, identity } of listFoundVms(host, facts, { ...context, running: [] })) {
+        const isPlaced = model.vms.some((vm) => vm.name === name && vm.hypervisor === host);
+        if (isPlaced && identity && identity.generation > 0) marks.push(toVmMark(name, identity));
+      }
+    }
     await writeVmMarks(context, marks);
     if (model.cluster === undefined || marks.length === 0) return;
     await withClusterApi(context, "the marks of the VMs", () => markCluster(context, marks));
@@ -62,7 +89,9 @@ async function markCluster(context: Context, marks: readonly VmMark[]): Promise<
   const cluster = context.pool.cluster();
   const objects = cluster.objects(context);
   const keptAt = marks
-    .filter(({ vm, born }) => born !== undefined && isController(cluster.config.members[vm]?.role))
+    .filter(
+      ({ vm, identity }) => identity?.isKept && isController(cluster.config.members[vm]?.role),
+    )
     .map(({ at }) => at);
   const before = (await objects.get(MARKED_NAMESPACE))?.metadata.annotations ?? {};
   const all = [...parseVmMarks(before[VM_MARKS_ANNOTATION] ?? ""), ...marks];

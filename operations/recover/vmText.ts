@@ -3,27 +3,18 @@ import { formatSnapshotTime } from "../../clients/backups/history";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
+import { VM_REASONS } from "../../observation/namesakes/reasons";
+import type { JudgedVm } from "../../observation/namesakes/verdict";
 import { describeOldVms } from "../../observation/returnedHosts";
 import { failUsage, refuseRecovery } from "../terminal/errors";
-import type { JudgedVm, VmWitness } from "../namesakes/identity";
 
 /** What the owner has said about the hosts and the VMs. */
 export interface OwnerChoices {
+  /** Hosts, and volumes such as `kw1.var`. */
   lostDisk?: string[];
   keep?: string[];
   abandon?: string[];
 }
-
-const REASONS: Record<VmWitness, string> = {
-  birth: "these VMs are kept from starting, as on a host that came back after a recovery",
-  state: "the state has a later VM of that name on another machine",
-  mark: "an earlier recovery has replaced each of these VMs",
-  namesake: "another host has a later VM of that name",
-  neighbour: "the site has abandoned another VM of that host",
-  bucket: "the bucket has a later cluster",
-  unread: "the backups that could tell were not read",
-  owner: "you have said so",
-};
 
 const formatSeconds = (seconds: number): string =>
   formatSnapshotTime(new Date(seconds * 1000).toISOString());
@@ -39,10 +30,10 @@ function describePlaces(vms: readonly JudgedVm[]): string {
 }
 
 const describeReasons = (vms: readonly JudgedVm[]): string =>
-  [...new Set(vms.map(({ witness }) => REASONS[witness]))].join("; ");
+  [...new Set(vms.map(({ reason }) => VM_REASONS[reason]))].join("; ");
 
 /** The command with the earlier choices, and this one. */
-function repeatWith(choices: OwnerChoices, flag: "keep" | "abandon", vms: string[]): string {
+export function repeatWith(choices: OwnerChoices, flag: "keep" | "abandon", vms: string[]): string {
   const others = (names: string[] = []): string[] => names.filter((one) => !vms.includes(one));
   const lists = { keep: others(choices.keep), abandon: others(choices.abandon) };
   lists[flag].push(...vms);
@@ -55,11 +46,14 @@ function repeatWith(choices: OwnerChoices, flag: "keep" | "abandon", vms: string
 /** `placed`: the VMs that a host has where the site places them. */
 export function refuseUnfitChoices(
   { keep = [], abandon = [] }: OwnerChoices,
+  all: readonly JudgedVm[],
   placed: readonly JudgedVm[],
 ): void {
   const both = keep.filter((name) => abandon.includes(name));
   if (both.length > 0) failUsage(`--keep and --abandon both name ${list(both)}`, "Choose one.");
-  const absent = [...keep, ...abandon].filter((name) => !namesOf(placed).includes(name));
+  const elsewhere = all.filter((vm) => !placed.includes(vm)).map((vm) => `${vm.host}/${vm.name}`);
+  const named = [...keep, ...abandon.filter((name) => !elsewhere.includes(name))];
+  const absent = named.filter((name) => !namesOf(placed).includes(name));
   if (absent.length === 0) return;
   failUsage(
     `no host has ${list(absent)} where the site places it`,
@@ -111,13 +105,11 @@ export function describeJudgedVms(
 ): string[] {
   const abandoned = placed.filter(({ verdict }) => verdict === "abandoned");
   const assumed = placed.filter(({ verdict }) => verdict === "assumed");
-  const kept = placed.filter(({ verdict, witness }) => verdict === "own" && witness === "owner");
+  const kept = placed.filter(({ verdict, reason }) => verdict === "own" && reason === "owner");
   const lines: string[] = [];
   if (abandoned.length > 0) {
-    const isDated = abandoned.every(({ witness }) => witness !== "owner");
-    const since = isDated
-      ? formatSeconds(Math.min(...abandoned.map((one) => one.since)))
-      : "it left them";
+    const times = abandoned.flatMap((one) => one.since ?? []);
+    const since = times.length > 0 ? formatSeconds(Math.min(...times)) : "it left them";
     lines.push(
       `The site has abandoned the old ${describePlaces(abandoned)}: ${describeReasons(abandoned)}.`,
       "Their disks are set aside, and stay until you purge them. They lack what the site has " +

@@ -1,10 +1,14 @@
 /** What `recover` reads of the members, and its steps for them. Each step can be repeated. */
+import { amendOwnershipRecord } from "../../base/ownership";
+import { parseRecord } from "../../base/record";
 import { KubeRestClient } from "../../clients/kube/objectClient";
 import { podApiPath } from "../../clients/kube/podPaths";
 import { isController, isWorker } from "../../contract/names";
 import type { ClusterMember } from "../../contract/resources/config";
 import type { Inputs } from "../../contract/resources/k0sCluster";
+import type { VmIdentity } from "../../contract/vmMarks";
 import { guestOf } from "../../observation/guests";
+import { listVolumeRecords } from "../../observation/namesakes/survey";
 import type { Context } from "../lifecycle/resource";
 import { probeAndLeaveCluster } from "../resources/k0sNode/leave";
 import { retryWhileLate } from "../resources/shared/slots";
@@ -12,7 +16,10 @@ import { readKeptK0sData } from "../resources/k0sCluster/keptData";
 import { keepVolumesOfLostNode } from "../rollout/endingPods";
 import { isRestoreBegun } from "./restore";
 import { probeLanAddresses } from "../resources/shared/lan";
+import type { VmOnHost } from "../resources/vm/identity";
 import { recordUrnPrefix } from "../resources/vm/rename";
+
+export { drawVmId } from "../resources/vm/identity";
 
 const ABANDON_SECONDS = 600;
 
@@ -67,21 +74,46 @@ export function surveyMembers(
  * Uninstalls a stopped VM, and gives its images other names, and also the backups that it has made
  * between `since` and `until`. Those are seconds since the epoch.
  */
-export async function setAbandonedVmAside(
+export function setAbandonedVmAside(
   context: Context,
-  { name, host, since, until }: { name: string; host: string; since: number; until: number },
+  vm: VmOnHost & { since: number; until: number },
 ): Promise<void> {
   const { cluster } = context.pool.config;
+  return operateOnVm(context, vm, "microvm-abandon", {
+    cluster: cluster && isController(cluster.members[vm.name]?.role) ? cluster.name : "",
+    since: backupNameAt(vm.since),
+    until: backupNameAt(vm.until),
+  });
+}
+
+/** Uninstalls a stopped VM, and removes the records of these volumes, whose images are missing. */
+export const giveUpImages = (context: Context, vm: VmOnHost, keys: string[]): Promise<void> =>
+  operateOnVm(context, vm, "volume-give-up", { keys: keys.join(" ") });
+
+/** Gives the disks of a VM another identity. */
+export async function writeVmIdentity(
+  context: Context,
+  vm: VmOnHost & { identity: VmIdentity },
+): Promise<void> {
+  const facts = await context.pool.get(vm.host).read(context);
+  for (const [key, former] of listVolumeRecords(facts, context.urn)) {
+    if (!key.startsWith(`${vm.name}.`)) continue;
+    const whole = amendOwnershipRecord(former, vm.identity);
+    const image = parseRecord(former)?.image ?? "";
+    await operateOnVm(context, vm, "volume-identify", { key, image, vm: vm.name, former, whole });
+  }
+}
+
+async function operateOnVm(
+  context: Context,
+  { name, host }: VmOnHost,
+  script: string,
+  more: Record<string, string>,
+): Promise<void> {
   const client = context.pool.get(host);
   const { machineId } = await client.read(context);
-  const parameters = {
-    name,
-    stack: recordUrnPrefix(context.urn),
-    cluster: cluster && isController(cluster.members[name]?.role) ? cluster.name : "",
-    since: backupNameAt(since),
-    until: backupNameAt(until),
-  };
-  const operation = { script: "microvm-abandon", machineId, parameters, seconds: ABANDON_SECONDS };
+  const parameters = { name, stack: recordUrnPrefix(context.urn), ...more };
+  const operation = { script, machineId, parameters, seconds: ABANDON_SECONDS };
   await retryWhileLate(context, () => client.operate(context, operation));
 }
 

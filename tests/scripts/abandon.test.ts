@@ -1,11 +1,18 @@
 /** An abandoned VM makes room for its successor, with the real resources and scripts. */
 import * as fs from "node:fs";
+import { amendOwnershipRecord } from "../../base/ownership";
 import { parseProviderConfig } from "../../base/parseConfig";
+import { makeVmIdentity, parseVmMarks, toVmMark } from "../../contract/vmMarks";
 import { listOutdatedImages } from "../../observation/outdatedImages";
 import { readVmMarks, writeVmMarks } from "../../observation/recoveryRecord";
-import { listFoundVms } from "../../operations/namesakes/survey";
+import { listFoundVms } from "../../observation/namesakes/survey";
 import { withOpenHosts } from "../../operations/stack/stackHosts";
-import { setAbandonedVmAside } from "../../provider/commands/recover";
+import {
+  drawVmId,
+  giveUpImages,
+  setAbandonedVmAside,
+  writeVmIdentity,
+} from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
 import { GUARD } from "../selection";
 import { distinctKillsOnHosts } from "./distinctKills";
@@ -65,8 +72,7 @@ test("a VM that runs stays as it is", async () => {
 test("the old disk stays beside that of the new VM", async () => {
   await stopWithBackups();
   const [old] = await findVms();
-  expect(old).toMatchObject({ name: "kc1", isKeptOff: true, images: [IMAGE] });
-  expect(Math.abs(old.born - fs.statSync(hv1.moved(IMAGE)).mtimeMs / 1000)).toBeLessThan(3600);
+  expect(old).toMatchObject({ name: "kc1", isKeptOff: true, volumes: [{ image: IMAGE }] });
   await setAside();
   await expectOnlySetAside();
   stack.restore(new Map());
@@ -95,9 +101,86 @@ test(`a step that is killed is finished by the next run ${GUARD}`, async () => {
 test("the hosts keep the marks until the stack leaves them", async () => {
   const marks = [{ vm: "kc1", at: SINCE }];
   await asCommand((context) => writeVmMarks(context, marks));
-  expect(await asCommand(readVmMarks)).toEqual([...marks, ...marks]);
+  expect(await asCommand(readVmMarks)).toMatchObject([...marks, ...marks]);
   await stack.destroy();
   expect(await asCommand(readVmMarks)).toEqual([]);
+});
+
+const RECORD = "state/volumes/kc1.var.json";
+const identityOnHv1 = async () => (await findVms())[0].identity;
+
+/** As a recovery on hv2 leaves it. */
+async function markSuccessor() {
+  const successor = makeVmIdentity([await identityOnHv1()], drawVmId());
+  await asCommand((context) => writeVmMarks(context, [toVmMark("kc1", successor)]));
+  return successor;
+}
+
+function removeIdentity() {
+  const none = { vmId: undefined, generation: undefined, replacedIds: undefined, since: undefined };
+  const record = hv1.movedBack(fs.readFileSync(hv1.path(RECORD), "utf8"));
+  hv1.write(RECORD, hv1.moved(`${amendOwnershipRecord(record, none)}\n`));
+}
+
+test("the disks keep their identity when they grow and move", async () => {
+  const first = await identityOnHv1();
+  expect(first).toMatchObject({ generation: 0, vmId: expect.stringMatching(/^[0-9a-f]{12}$/) });
+  await stack.up({ ...FIRST, "Volume kc1-var": { ...FIRST["Volume kc1-var"], onDelete: "trash" } });
+  await stack.up(siteWith("hv2", "hv1"));
+  expect(JSON.parse(fs.readFileSync(hosts.boxes.hv2.path(RECORD), "utf8"))).toMatchObject(first);
+});
+
+test.each([
+  ["an old state", false, false],
+  ["no state", true, false],
+  ["an old state, and the records of an earlier release", false, true],
+])("with %s, an abandoned VM starts only when its owner keeps it", async (_, isLost, isEarlier) => {
+  await stack.up(siteWith("hv1", undefined, false));
+  const successor = await markSuccessor();
+  if (isEarlier) removeIdentity();
+  if (isLost) stack.restore(new Map());
+  const refusal = /the site has replaced this kc1: a recovery has recorded[^]*recover/;
+  await expect(stack.refresh().then(() => stack.dryRun(FIRST))).rejects.toThrow(refusal);
+  await expect(stack.up(FIRST)).rejects.toThrow(refusal);
+  expect(runningOn()).toEqual([]);
+
+  const identity = makeVmIdentity([successor], { ...drawVmId(), isKept: true });
+  await asCommand((context) => writeVmIdentity(context, { host: "hv1", name: "kc1", identity }));
+  const told = fs.readFileSync(hv1.path("microvms/kc1/etc/pulumi-microvm/generation"), "utf8");
+  expect(told).toBe("generation 2\n");
+  await stack.up(FIRST);
+  expect([runningOn(), await identityOnHv1()]).toEqual([["hv1"], identity]);
+  expect(await stack.preview(FIRST)).toEqual([]);
+});
+
+test.each([
+  ["", 0],
+  ["kc1@1798977600", 1],
+])(
+  "the records of an earlier release get an identity beside the marks %j",
+  async (text, generation) => {
+    removeIdentity();
+    await asCommand((context) => writeVmMarks(context, parseVmMarks(text)));
+    await stack.up(FIRST);
+    expect([runningOn(), await identityOnHv1()]).toMatchObject([["hv1"], { generation }]);
+    expect(await stack.preview(FIRST)).toEqual([]);
+  },
+);
+
+test("a lost image is given up only while it is missing, and the next one is its successor", async () => {
+  await stack.up(siteWith("hv1", undefined, false));
+  const first = await identityOnHv1();
+  const giveUp = () =>
+    asCommand((context) => giveUpImages(context, { host: "hv1", name: "kc1" }, ["kc1.var"]));
+  await expect(giveUp()).rejects.toThrow("is back");
+  fs.rmSync(hv1.moved(IMAGE));
+  await expect(stack.up(FIRST)).rejects.toThrow("recover --lost-disk kc1.var");
+  expect(await findVms()).toMatchObject([{ volumes: [{ key: "kc1.var", isMissing: true }] }]);
+  await asCommand((context) => writeVmMarks(context, [toVmMark("kc1", first)]));
+  await giveUp();
+  await stack.up(FIRST);
+  expect(await identityOnHv1()).toMatchObject({ generation: 1, replacedIds: [first.vmId] });
+  expect([runningOn(), await stack.preview(FIRST)]).toEqual([["hv1"], []]);
 });
 
 test("movedFrom does not start a namesake of a VM whose host is forgotten", async () => {

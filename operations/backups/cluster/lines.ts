@@ -27,7 +27,8 @@ export interface ClusterBackupName {
 /** Times are seconds since the epoch. */
 export interface AbandonedController {
   host: string;
-  since: number;
+  /** Undefined if only the owner's word tells of its end. Then no backup is distrusted. */
+  since?: number | undefined;
   lastWrite: number;
 }
 
@@ -69,7 +70,7 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   const apart = listed.filter(({ name, host }) =>
     abandoned.some((one) => {
       const made = clusterBackupSeconds(name);
-      return one.host === host && made > one.since && made <= lastOwnBackupSeconds(one);
+      return one.host === host && made > (one.since ?? made) && made <= lastOwnBackupSeconds(one);
     }),
   );
   const all = listed.filter((one) => !apart.includes(one));
@@ -110,9 +111,10 @@ function offerLaterCluster(
   // A host can have a copy of the newest backup, which has no identity.
   const own = all.flatMap((one) => (one.name === all[0]?.name ? (clusterOf(one) ?? []) : []))[0];
   if (own === undefined) return {};
+  const began = ({ first, restored }: StoredCluster): number => Math.max(first, restored);
   const later = all.find((one) => {
     const other = clusterOf(one) ?? own;
-    const isLater = other.first > Math.max(own.first, own.restored) || other.marked > own.marked;
+    const isLater = began(other) > began(own) || other.marked > own.marked;
     return other.uid !== own.uid && isLater;
   });
   if (later === undefined) return {};

@@ -1,16 +1,18 @@
 /** Reads what has survived on a host: its records and its VMs. Changes nothing. */
 import { isUnanswered, errorText } from "../../../base/errors";
 import { stackOwnership } from "../../../base/ownership";
+import { isClockSkew } from "../../../clients/host/facts/hostFacts";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { hostHasStackRecords } from "../../../observation/stackRecords";
-import { listFoundVms } from "../../namesakes/survey";
-import type { FoundVm } from "../../namesakes/survey";
+import { listFoundVms } from "../../../observation/namesakes/survey";
+import type { FoundVm } from "../../../observation/namesakes/survey";
 
 export interface SurveyedHost {
   name: string;
   machineId: string;
+  /** Its clock, or that of this machine if they differ much. */
   clockSeconds: number;
   hasRecords: boolean;
   /** The VMs of the stack -> whether they run. */
@@ -31,7 +33,7 @@ export async function surveyHostForRecovery(
 ): Promise<SurveyedHost | { name: string; silence: string }> {
   try {
     const facts = await context.pool.get(name).read(context);
-    const { machineId, clockSeconds, records } = facts;
+    const { machineId, records, clockSeconds, readAtSeconds } = facts;
     const vms = [...facts.vms]
       .filter(([vm]) => stackOwnership(records.get(`vms/${vm}`), context) === "owned")
       .map(([vm, fact]) => [vm, !isVmDown(fact)] as const);
@@ -43,7 +45,7 @@ export async function surveyHostForRecovery(
     return {
       name,
       machineId,
-      clockSeconds,
+      clockSeconds: isClockSkew(clockSeconds - readAtSeconds) ? readAtSeconds : clockSeconds,
       hasRecords,
       outdated,
       found,

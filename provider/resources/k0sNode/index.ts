@@ -14,6 +14,7 @@ import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import type { WireMap } from "../../../base/wire";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../../observation/stoppedCluster";
+import { refuseAbandonedVm } from "../vm/identity";
 import { refuseNodeBeingDeleted, warnOfStuckFinalizers } from "./finalizers";
 import { nodeSlotWait } from "./change";
 import { refuseCutOffClaims, refuseLeaveOfOnlyCopies, warnOfJoinWithoutData } from "./cutOffClaims";
@@ -170,6 +171,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   async refuse(context, wanted, state, recorded, before) {
     if (recorded === undefined && areAllStopped(context))
       throw apiStoppedError(context, wanted.name);
+    if (wanted.vm?.running !== false) await refuseAbandonedVm(context, wanted, { isInState: true });
     await refuseMemberChange(context, wanted, before);
     await refuseCutOffClaims(context, wanted, before);
     if (isApiStopped(context)) {

@@ -12,6 +12,7 @@ import {
 } from "../../../base/ownership";
 import type { CreateOrUpdate, Context } from "../../lifecycle/resource";
 import { renameHint } from "../shared/renamed";
+import { refuseAbandonedVm } from "../vm/identity";
 import { refuseMemoryTarget } from "../vm/memory";
 import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
 import { vmNameOnHost, runsInstalled } from "../vm/state";
@@ -46,6 +47,8 @@ export async function refuseVmChange(
   const name = vmNameOnHost(facts, wanted, context);
   refuseElsewhere(name, wanted);
   refuseShare(context, facts, wanted);
+  // Without a state, each of its volumes has asked as for a takeover.
+  if (wanted.running) await refuseAbandonedVm(context, { ...wanted, name }, { isInState: true });
   if (observed !== undefined) {
     refuseForeign(context.urn, wanted, observed, recorded);
     refuseHostDeclaredVm(facts, own, observed, name);

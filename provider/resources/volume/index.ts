@@ -1,6 +1,7 @@
 /** `Volume`: the image of a disk. Created once, grown in place, never shrunk or replaced. */
 import { CONTENT_OK, declaration, inputs, RAW_TYPES } from "../../../contract/resources/volume";
 import { xfsFaults } from "../../../contract/xfs";
+import { parseVmIdentity } from "../../../contract/vmMarks";
 import { defaultImagePath, volumeId } from "../../../contract/names";
 import { remedyForChange } from "../../../contract/changes/kinds";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";
@@ -23,6 +24,7 @@ import { runVolumeScript, volumeScriptParameters, removeVolume } from "./operati
 import { formerVolume, volumeKey, lastWipe, volumeState, volumesOf } from "./state";
 import type { Inputs, State } from "./state";
 import { previewVolumeObstacles, willWipeVolume, refuseVolumeChange, vmOfVolume } from "./refusals";
+import { chooseVmIdentity } from "../vm/identity";
 import { renameVmIfPending } from "../vm/rename";
 
 const NEVER = remedyForChange("volumeFixed");
@@ -110,6 +112,7 @@ const onOneHost: ResourceDefinition<Inputs, State> = {
       ...(state.status === "ready" ? [] : ["status"]),
       ...(state.ownership === "owned" ? [] : ["ownership"]),
       ...(state.content === CONTENT_OK ? [] : ["content"]),
+      ...(state.ownership === "owned" && state.identity === undefined ? ["identity"] : []),
     ];
   },
 
@@ -118,6 +121,7 @@ const onOneHost: ResourceDefinition<Inputs, State> = {
     sizeMiB: wanted.sizeMiB,
     status: UNKNOWN_VALUE,
     ownership: UNKNOWN_VALUE,
+    identity: state?.identity ?? UNKNOWN_VALUE,
     content: CONTENT_OK,
   }),
 
@@ -172,7 +176,10 @@ const onOneHost: ResourceDefinition<Inputs, State> = {
     await requireConfirmedWipe(context, wanted, before);
     const former = formerVolume(before, wanted, context);
     const wipe = wanted.wipe ?? lastWipe(before, wanted, context);
-    const parameters = volumeScriptParameters(wanted, context.urn, recorded, { former, wipe });
+    const inState = parseVmIdentity(recorded?.identity);
+    const identity = await chooseVmIdentity(context, before, vmOfVolume(wanted), inState);
+    const kept = { former, wipe, identity };
+    const parameters = volumeScriptParameters(wanted, context.urn, recorded, kept);
     let facts = await runVolumeScript(context, wanted, "volume-apply", parameters);
     const state = volumeState(facts, wanted, context);
     if (state === undefined) {

@@ -2,6 +2,8 @@
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownershipRecordPrefix } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
+import type { VmIdentity } from "../../../contract/vmMarks";
+import { readRecordIdentity } from "../../../observation/namesakes/survey";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
 import { confirmedImageRemoval } from "./confirmed";
@@ -11,11 +13,18 @@ import { recordUrnPrefix } from "../vm/rename";
 import { parseRecord } from "../../../base/record";
 import { purgeVolumeAdvice } from "../vm/keptVolumes";
 
+/** What the record keeps of the earlier one. */
+interface RecordFacts {
+  former?: FormerVolumeOfImage | undefined;
+  wipe: string | undefined;
+  identity: VmIdentity | undefined;
+}
+
 export function volumeScriptParameters(
   wanted: Inputs,
   urn: string,
   recorded: State | undefined,
-  { former, wipe }: { former?: FormerVolumeOfImage | undefined; wipe?: string | undefined } = {},
+  { former, wipe, identity }: RecordFacts,
 ): Record<string, string> {
   const word = wipe !== undefined && { wipe };
   return {
@@ -36,6 +45,7 @@ export function volumeScriptParameters(
       label: wanted.label,
       onDelete: wanted.onDelete,
       ...word,
+      ...identity,
     }),
   };
 }
@@ -67,10 +77,13 @@ export async function removeVolume(
   // If the VM was renamed in the same run, the image has moved.
   const { vm, image } = locateVolume(before, wanted, context);
   const there = { ...wanted, vm, image };
-  const wipe = lastWipe(before, there, context);
-  const parameters = volumeScriptParameters(there, context.urn, recorded, { wipe });
+  const facts = {
+    wipe: lastWipe(before, there, context),
+    identity: readRecordIdentity(before.records.get(`volumes/${volumeKey(there)}`)),
+  };
+  const parameters = volumeScriptParameters(there, context.urn, recorded, facts);
   const retained = { ...there, onDelete: "retain" } as const;
-  const { record: kept = "" } = volumeScriptParameters(retained, context.urn, recorded, { wipe });
+  const { record: kept = "" } = volumeScriptParameters(retained, context.urn, recorded, facts);
   const all = { ...parameters, ...confirmedImageRemoval(context, there), kept_record: kept };
   // `purge` has no state: it deletes on the user's word.
   if (recorded !== undefined && isKeptByRecord(before, there)) {

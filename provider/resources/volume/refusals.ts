@@ -3,6 +3,7 @@ import { vmEffect, changeKind, remedyForChange } from "../../../contract/changes
 import { labelCommand } from "../../../contract/resources/volume";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { lostImageRemedy } from "../../../observation/namesakes/reasons";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { inspectDiskImage } from "../../../clients/host/reads";
@@ -10,6 +11,7 @@ import type { DiskImageContent } from "../../../clients/host/reads";
 import { ownerNameInStack, refuseOtherOwners, stackOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import type { CreateOrUpdate, Context } from "../../lifecycle/resource";
+import { refuseAbandonedVm } from "../vm/identity";
 import { renameHint } from "../shared/renamed";
 import { formerVolume, hasNewWipeRequest, volumeKey, parseContent, locateVolume } from "./state";
 import type { FormerVolumeOfImage, Inputs, State } from "./state";
@@ -56,8 +58,11 @@ export async function refuseVolumeChange(
   refuseOtherImage(what, facts, wanted, context);
   refuseLink(what, facts, locateVolume(facts, wanted, context).image);
   refuseReplaced(wanted.host, facts, ({ key }) => key === locateVolume(facts, wanted, context).key);
-  refuseMissing(what, wanted, observed);
   if (recorded === undefined) refuseUnowned(what, wanted, observed, facts);
+  if (recorded === undefined || observed.identity === undefined) {
+    await refuseAbandonedVm(context, vmOfVolume(wanted), { isInState: recorded !== undefined });
+  }
+  refuseMissing(what, wanted, observed);
   refuseShrinking(what, wanted, observed);
   refuseContent(what, wanted, observed.content, former, recorded === undefined);
   if (parseContent(observed.content).kind === "no label") refuseLabelling(what, wanted, facts);
@@ -74,8 +79,7 @@ function refuseMissing(what: string, wanted: Inputs, { status }: State): void {
   throw new ProviderError(
     "data-loss",
     `${what} was created earlier and is missing now`,
-    "Restore the image. For a new, empty image, remove " +
-      `/var/lib/pulumi-microvm/volumes/${volumeKey(wanted)}.json on the host and run up.`,
+    lostImageRemedy([volumeKey(wanted)]),
   );
 }
 

@@ -10,6 +10,8 @@ import { printable } from "../../../base/printable";
 import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
+import { formatVmIdentity } from "../../../contract/vmMarks";
+import { readRecordIdentity } from "../../../observation/namesakes/survey";
 import { recordKeyOnHost, pathAfterRename } from "../shared/renamed";
 
 export type { Inputs, State };
@@ -94,10 +96,12 @@ export function volumeState(facts: HostFacts, wanted: Inputs, owner: Owner): Sta
   if (text === undefined && image === undefined) return undefined;
   const record = parseRecord(text) ?? former?.record;
   const phase = record === undefined ? "unrecorded" : (record.phase ?? "ready");
+  const identity = readRecordIdentity(text);
   return {
     sizeMiB: image === undefined ? 0 : image.sizeBytes / BYTES_PER_MIB,
     status: statusOf(phase, image !== undefined, facts.held.has(key)),
     ownership: former === undefined ? checkOwnership(text, owner) : "renamed",
+    ...(identity && { identity: formatVmIdentity(identity) }),
     content: facts.replacedImages?.some((one) => one.key === key)
       ? "replaced: its VM has another file open"
       : contentOf(image, wanted, record?.bytes, isVmDown(facts.vms.get(vm))),

@@ -256,7 +256,7 @@ require_not_lost() {
     '' | creating | deleting) return 0 ;;
   esac
   fail data-loss "$volume_name was created earlier, and is missing now" \
-    "Restore the image. For a new empty image, remove $record on the host and run up."
+    "Put the image back, or mount its disk. A preview shows what to do if it is lost for good."
 }
 
 # A volume whose removal was interrupted is wanted again.
@@ -356,4 +356,5 @@ else
 fi
 working
 apply_volume
+republish_generation
 finish

@@ -1,4 +1,4 @@
-# needs: begin
+# needs: begin generation
 # Shared by volume-apply.sh and volume-remove.sh: a volume's record, its phase, and its path in the
 # trash. The phases:
 #   ready               the volume is complete
@@ -17,6 +17,13 @@ volume_name="volume $p_key ($p_image)"
 put_record() {
   whole=${2:-$(recorded_bytes)}
   write_file "$record" 0644 "$p_record$1\"${whole:+,\"bytes\":$whole}}"
+}
+
+# Tells an installed VM its generation. Its volumes get that in parallel.
+republish_generation() {
+  if [ ! -e "$STATE/vms/$p_vm.json" ] || [ "$(recorded_generation "$p_vm")" = 0 ]; then return 0; fi
+  lock 9 "generation.$p_vm"
+  publish_generation "$p_vm"
 }
 
 recorded_bytes() {

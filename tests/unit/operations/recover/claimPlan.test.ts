@@ -305,7 +305,7 @@ test("the user chooses if the replaced cluster has long outlived the restored on
 
 test("a stopped worker that may have a claim's directory is refused", () => {
   const facts = factsWith({ volumes: [], unreadVms: ["kw1"] });
-  const survey = { members: [{ name: "kw1", host: "hv1" }] };
+  const survey = { members: [{ name: "kw1", host: "hv1" }], judged: [] };
   expect(() => refuseUnreadWorkers(survey, facts, planClaimsForRecovery(facts))).toThrow("kw1 may");
 });
 

@@ -1,16 +1,23 @@
 /** Which VMs on the hosts `recover` takes for those of the site. Times are days of January. */
 import { withoutCommandMarks } from "../../../../contract/commands";
-import { formatVmMarks, parseVmMarks } from "../../../../contract/vmMarks";
+import {
+  formatVmMarks,
+  makeVmIdentity,
+  parseVmMarks,
+  toVmMark,
+} from "../../../../contract/vmMarks";
+import type { VmIdentity } from "../../../../contract/vmMarks";
 import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
 import {
   findSiteLosses,
   leaveOutAbandonedVms,
-  listMarksOfRecovery,
+  listOutdatedInState,
   listPlacedVms,
+  planVmMarks,
 } from "../../../../operations/recover/losses";
 import type { SiteReading } from "../../../../operations/recover/losses";
-import { isAsRecorded } from "../../../../operations/recover/site";
-import type { FoundVm } from "../../../../operations/namesakes/survey";
+import { isAsRecorded, unreadHostRemedy } from "../../../../operations/recover/site";
+import type { FoundVm } from "../../../../observation/namesakes/survey";
 import { describeJudgedVms } from "../../../../operations/recover/vmText";
 import type { OwnerChoices } from "../../../../operations/recover/vmText";
 import { CliError } from "../../../../operations/terminal/errors";
@@ -19,11 +26,17 @@ const day = (number: number) => Date.UTC(2027, 0, number) / 1000;
 const backupOf = (number: number) => `202701${String(number).padStart(2, "0")}T000000Z.tar.gz.age`;
 const NAMES = ["kc1", "kw1"];
 const RESTORED = `uid.${day(10)}`;
+const FIRST = makeVmIdentity([], { vmId: "a", since: day(1) });
+const SECOND = makeVmIdentity([FIRST], { vmId: "b", since: day(10) });
+/** Its recovery has found no trace of an earlier VM. */
+const BLIND = makeVmIdentity([undefined], { vmId: "c", since: day(10) });
+const THIRD = makeVmIdentity([SECOND], { vmId: "d", since: day(12) });
+const marksOf = (identity: VmIdentity) => NAMES.map((vm) => toVmMark(vm, identity));
 
 interface Case extends Partial<SiteReading> {
   vm?: Partial<FoundVm>;
-  /** The host that the state has for both VMs, since which day, and its machine. */
-  state?: [string, number, string?];
+  /** The host that the state has for both VMs, their identity, and the machine of that host. */
+  state?: [string, VmIdentity?, string?];
   choices?: OwnerChoices;
 }
 
@@ -33,9 +46,9 @@ function survey({ vm, state, choices = {}, ...more }: Case) {
   const disks = {
     host: "hv1",
     machineId: "1",
-    born: day(1),
+    identity: FIRST,
     lastWrite: day(5),
-    images: [],
+    volumes: [],
     ...stopped,
     ...vm,
   };
@@ -53,7 +66,7 @@ function survey({ vm, state, choices = {}, ...more }: Case) {
     recorded: state && {
       hosts: {},
       vms: ofEach(state[0]),
-      identities: ofEach({ hosts: [state[0]], since: day(state[1]), machineId: state[2] }),
+      identities: ofEach({ hosts: [state[0]], identity: state[1], machineId: state[2] }),
       controllers: ["kc1"],
       caFingerprint: "AB",
     },
@@ -73,60 +86,86 @@ function refusalOf(one: Case): string {
   }
 }
 
-const MARKS = NAMES.map((vm) => ({ vm, at: day(10) }));
+const MARKS = marksOf(SECOND);
 const UNMARKED = [{ name: backupOf(11), identity: RESTORED }];
 const MARKED = UNMARKED.map((one) => ({ ...one, marks: MARKS }));
-const RAN_LATER = { lastWrite: day(15) };
+const RUNNING = { isRunning: true, isLive: true };
 const KEPT_OFF = { isKeptOff: true };
-const KEPT_MARKS = MARKS.map((mark) => ({ ...mark, born: day(1) }));
+const EARLIER = { identity: undefined };
+const earlierMarks = (host: string) => NAMES.map((vm) => ({ vm, at: day(10), host }));
 const made = (identity: string, number: number) => ({ name: backupOf(number), identity });
 const TWO_UIDS = [made("other", 11), made("uid", 2)];
 const onHost = (number: number) => ({ name: backupOf(number), host: "hv1" });
 
 test.each<[string, Case, string]>([
-  ["the state has them there", { state: ["hv1", 1] }, "own"],
-  ["the state has later ones on hv2", { state: ["hv2", 10] }, "abandoned"],
-  ["the state is older than they are", { state: ["hv2", 1], vm: { born: day(3) } }, "assumed"],
-  ["the disk of hv2 is in hv1 now", { state: ["hv2", 1], vm: { born: day(1) - 5 } }, "own"],
-  ["another host has marks", { marks: MARKS }, "abandoned"],
-  ["the bucket has marks", { backups: MARKED, vm: RAN_LATER }, "abandoned"],
-  ["the marks are later than the state", { state: ["hv1", 1], backups: MARKED }, "abandoned"],
-  ["a state has taken them over after the marks", { state: ["hv1", 12], marks: MARKS }, "own"],
-  ["they are the successors", { marks: MARKS, vm: { born: day(10) } }, "assumed"],
-  ["nothing tells", {}, "assumed"],
-  ["nothing tells, but they are kept off", { vm: { isKeptOff: true } }, "doubtful"],
-  ["an earlier release has restored the cluster without them", { backups: UNMARKED }, "abandoned"],
-  ["the same, and they have run since", { backups: UNMARKED, vm: RAN_LATER }, "doubtful"],
+  ["the state has them there", { state: ["hv1", FIRST] }, "own"],
+  ["the state has their successors", { state: ["hv2", SECOND] }, "abandoned"],
   [
-    "the same, and they have backed up the former cluster",
-    { backups: [...UNMARKED, onHost(12), { name: backupOf(12), identity: "uid" }], vm: RAN_LATER },
+    "the state has their predecessors",
+    { state: ["hv1", FIRST], vm: { identity: SECOND } },
+    "assumed",
+  ],
+  ["the disk of hv2 is in hv1 now", { state: ["hv2", FIRST] }, "assumed"],
+  ["another host has marks", { marks: MARKS }, "abandoned"],
+  ["their files were copied later", { marks: MARKS, vm: { lastWrite: day(19) } }, "abandoned"],
+  [
+    "the bucket has marks, and the state is old",
+    { state: ["hv1", FIRST], backups: MARKED },
     "abandoned",
   ],
+  ["the mark is that of a later successor", { marks: marksOf(THIRD) }, "abandoned"],
+  ["their successors did not know their IDs", { marks: marksOf(BLIND) }, "abandoned"],
   [
-    "they took part in that restore",
-    { backups: [...UNMARKED, onHost(11)], vm: RAN_LATER },
-    "assumed",
+    "they are the successors",
+    { marks: MARKS, state: ["hv1", SECOND], vm: { identity: SECOND } },
+    "own",
   ],
   [
-    "an old state has them, and they run beside that restore",
-    { state: ["hv1", 1], backups: UNMARKED, vm: { ...RAN_LATER, isRunning: true } },
-    "assumed",
+    "they are the successors, and were made by a clock in the past",
+    { marks: marksOf(FIRST), state: ["hv1", SECOND], vm: { identity: { ...SECOND, since: 1 } } },
+    "own",
   ],
-  ["a state has them, but they are kept off", { state: ["hv1", 1], vm: KEPT_OFF }, "assumed"],
-  ["a mark has kept them, but they are kept off", { marks: KEPT_MARKS, vm: KEPT_OFF }, "doubtful"],
-  ["another cluster has made its first backup later", { backups: TWO_UIDS }, "doubtful"],
   [
-    "they run as the state has them, and a trial has left marks",
-    { state: ["hv1", 1], backups: MARKED, vm: { isRunning: true, isLive: true } },
+    "a higher generation does not know them",
+    { marks: marksOf(THIRD), vm: { identity: BLIND } },
     "doubtful",
   ],
-  ["a spare has had the name of their host", { state: ["hv1", 12, "spare"] }, "doubtful"],
-  ["the same, with marks", { state: ["hv1", 12, "spare"], backups: MARKED }, "abandoned"],
-  ["their host has a new installation", { state: ["hv1", 1, "former"] }, "own"],
+  [
+    "they do not know a lower generation",
+    { marks: marksOf(BLIND), vm: { identity: THIRD } },
+    "doubtful",
+  ],
+  ["nothing tells", {}, "assumed"],
+  ["nothing tells, but they are kept off", { vm: KEPT_OFF }, "doubtful"],
+  ["a state has them, but they are kept off", { state: ["hv1", FIRST], vm: KEPT_OFF }, "assumed"],
+  [
+    "they run as the state has them, and a trial has left marks",
+    { state: ["hv1", FIRST], backups: MARKED, vm: RUNNING },
+    "doubtful",
+  ],
   ["the bucket was not read", { hasUnlistedBackups: true }, "doubtful"],
   ["the same, without a lost host", { hasUnlistedBackups: true, forgotten: [] }, "assumed"],
   ["the owner keeps them", { backups: MARKED, choices: { keep: NAMES } }, "own"],
-  ["the owner abandons them", { state: ["hv1", 1], choices: { abandon: NAMES } }, "abandoned"],
+  ["the owner abandons them", { state: ["hv1", FIRST], choices: { abandon: NAMES } }, "abandoned"],
+  ["they have no ID, as in the state", { state: ["hv1"], vm: EARLIER }, "own"],
+  ["they have no ID, and no state", { vm: EARLIER }, "doubtful"],
+  ["they have no ID, and the state has them on hv2", { state: ["hv2"], vm: EARLIER }, "doubtful"],
+  [
+    "they have no ID, and a spare has had the name of their host",
+    { state: ["hv1", undefined, "spare"], vm: EARLIER },
+    "doubtful",
+  ],
+  ["they have no ID, and a generation is known", { marks: MARKS, vm: EARLIER }, "abandoned"],
+  [
+    "they have no ID, and their host has earlier marks",
+    { state: ["hv1"], marks: earlierMarks("hv1"), vm: EARLIER },
+    "own",
+  ],
+  [
+    "they have no ID, and their host lacks earlier marks",
+    { state: ["hv1"], marks: earlierMarks("hv3"), vm: EARLIER },
+    "doubtful",
+  ],
 ])("the VMs on hv1, if %s", (_, one, verdict) => {
   const { judged } = survey(one);
   expect(judged.map((vm) => vm.verdict)).toEqual([verdict, verdict]);
@@ -136,18 +175,8 @@ test.each<[string, Case, string]>([
   expect([newVms.length, isClusterLost]).toEqual([isLost ? 2 : 0, isLost]);
 });
 
-test("the first backup of another cluster does not date the end of a VM", () => {
-  const [kc1] = survey({ state: ["hv2", 15], backups: TWO_UIDS }).judged;
-  expect(kc1).toMatchObject({ verdict: "abandoned", since: day(15) });
-});
-
-test("an abandoned VM casts doubt on the others of its host", () => {
-  const { judged } = survey({ state: ["hv1", 1], marks: [{ vm: "kc1", at: day(10) }] });
-  expect(judged.map(({ verdict }) => verdict)).toEqual(["abandoned", "doubtful"]);
-});
-
 test("the bucket is asked if the state may be older than the site's last host", () => {
-  const { hosts, recorded, ...rest } = survey({ state: ["hv1", 1] });
+  const { hosts, recorded, ...rest } = survey({ state: ["hv1", FIRST] });
   const reading = { ...rest, hosts, recorded: { ...recorded, hosts: { hv1: {} } }, forgotten: [] };
   expect(isAsRecorded(reading)).toBe(true);
   expect(isAsRecorded({ ...reading, forgotten: ["hv2"] })).toBe(false);
@@ -156,7 +185,7 @@ test("the bucket is asked if the state may be older than the site's last host", 
 
 test("of two VMs with one name, the site is led to the later one", () => {
   const [hv1] = survey({}).hosts;
-  const later = hv1.found.map((vm) => ({ ...vm, host: "hv2", born: day(10) }));
+  const later = hv1.found.map((vm) => ({ ...vm, host: "hv2", identity: SECOND }));
   const hosts = [hv1, { ...hv1, name: "hv2", found: later }];
   expect(refusalOf({ forgotten: [], hosts })).toContain("Set hypervisor: hv2");
 });
@@ -165,7 +194,7 @@ test("an abandoned VM on a third host is not advised", () => {
   const vms = NAMES.map((name) => ({ name, host: "hv3", address: name }));
   const [hv1] = survey({}).hosts;
   const hosts = [hv1, { ...hv1, name: "hv3", vms: {}, found: [] }];
-  expect(findSiteLosses(survey({ vms, hosts, state: ["hv2", 10] })).newVms).toEqual(vms);
+  expect(findSiteLosses(survey({ vms, hosts, state: ["hv2", SECOND] })).newVms).toEqual(vms);
 });
 
 test("a doubt offers both ways, and a live abandoned VM is stopped first", () => {
@@ -183,21 +212,51 @@ test("the plan says what the old disks may have, and what cannot be told", () =>
     withoutCommandMarks(describeJudgedVms(listPlacedVms(survey(one)), {}, true).join("\n"));
   expect(textOf({ marks: MARKS })).toMatch(/since 2027-01-10 00:00 UTC.* only copy.*returned-host/);
   expect(textOf({})).toMatch(/No state proves[^]*recover --abandon kc1 kw1\n$/);
-  expect(textOf({ state: ["hv1", 1] })).toBe("");
+  expect(textOf({ state: ["hv1", FIRST] })).toBe("");
+});
+
+test("a doubtful namesake on another host can be abandoned", () => {
+  const [hv1] = survey({}).hosts;
+  const hosts = [hv1, { ...hv1, name: "hv3", vms: {}, found: [] }];
+  const vms = NAMES.map((name) => ({ name, host: "hv3", address: name }));
+  expect(refusalOf({ vms, hosts })).toMatch(/may not be lost[^]*recover --abandon hv1\/kc1$/);
+  const choices = { abandon: ["hv1/kc1", "hv1/kw1"] };
+  expect(findSiteLosses(survey({ vms, hosts, choices })).newVms).toEqual(vms);
 });
 
 test("the marks of a recovery hold without the owner's word and the state", () => {
-  const marksAfter = (one: Case) =>
-    parseVmMarks(formatVmMarks(listMarksOfRecovery(survey(one), findSiteLosses(survey(one)))));
+  const plan = (one: Case) =>
+    planVmMarks(survey(one), findSiteLosses(survey(one)), () => ({ vmId: "e", since: day(20) }));
+  const marksAfter = (one: Case) => parseVmMarks(formatVmMarks(plan(one).marks));
   const verdicts = (one: Case) => survey(one).judged.map(({ verdict }) => verdict);
-  const kept = marksAfter({ marks: MARKS, choices: { keep: NAMES } });
-  expect(verdicts({ marks: kept, backups: MARKED })).toEqual(["assumed", "assumed"]);
-  expect(verdicts({ marks: kept, vm: { born: day(10) } })).toEqual(["abandoned", "abandoned"]);
-  expect(verdicts({ marks: marksAfter({ state: ["hv2", 10] }) })).toEqual([
-    "abandoned",
-    "abandoned",
-  ]);
-  expect(marksAfter({ state: ["hv1", 1] })).toEqual([]);
+  const keeps = { marks: MARKS, choices: { keep: NAMES } };
+  const [marks, { identity }] = [marksAfter(keeps), plan(keeps).kept[0]];
+  expect(verdicts({ marks, backups: MARKED, vm: { identity } })).toEqual(["assumed", "assumed"]);
+  expect(verdicts({ marks, vm: { identity: SECOND } })).toEqual(["abandoned", "abandoned"]);
+  for (const one of [{ state: ["hv2", SECOND] }, { choices: { abandon: NAMES } }] as Case[]) {
+    expect(verdicts({ marks: marksAfter(one) })).toEqual(["abandoned", "abandoned"]);
+  }
+  expect(marksAfter({ state: ["hv1", FIRST] })).toEqual([]);
+});
+
+test("a missing image is lost only by the owner's word, and not while its VM runs", () => {
+  const vm = { volumes: [{ key: "kw1.var", image: "/d/var.img", isMissing: true }] };
+  const lost: Case = { state: ["hv1", FIRST], forgotten: [], vm };
+  expect(refusalOf(lost)).toMatch(/kw1.var \(\/d\/var.img on hv1\)[^]*recover --lost-disk kw1.var/);
+  const choices = { lostDisk: ["kw1.var"] };
+  expect(findSiteLosses(survey({ ...lost, choices })).newVms).toHaveLength(2);
+  expect(refusalOf({ ...lost, choices, vm: { ...vm, ...RUNNING } })).toContain("may have it open");
+});
+
+test("an old state forgets a survivor that it has on another host", () => {
+  expect(listOutdatedInState(survey({ state: ["hv3", FIRST] }))).toEqual(NAMES);
+  expect(listOutdatedInState(survey({ state: ["hv1", FIRST] }))).toEqual([]);
+});
+
+test("the advice for a silent host keeps the disks of a forgotten one", () => {
+  expect(unreadHostRemedy("hv2", ["hv1"])).toMatch(
+    /If hv1 is back, remove its forget.* Do not install/,
+  );
 });
 
 test("the later backups of an abandoned cluster are passed over, also on its host", () => {

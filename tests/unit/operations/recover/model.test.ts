@@ -2,6 +2,7 @@
  * Random histories of a site against the decisions of `recover`. The rules are in
  * model/siteRules.ts and model/claimRule.ts.
  */
+import type { JudgedVm } from "../../../../observation/namesakes/verdict";
 import type { PlannedClaim } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { leaveOutAbandonedVms } from "../../../../operations/recover/losses";
@@ -10,7 +11,7 @@ import { LEAVES_BACKUP, LEAVES_DIRECTORY } from "./model/claimRule";
 import { History } from "./model/history";
 import { newCounts } from "./model/recovery";
 import type { Decisions, Report } from "./model/recovery";
-import { TAKES_ABANDONED_VM } from "./model/siteRules";
+import { SETS_SURVIVOR_ASIDE, TAKES_ABANDONED_VM } from "./model/siteRules";
 
 const FIRST_SEED = Number(process.env["MODEL_SEED"] ?? 0) * 1_000_000;
 const REAL: Decisions = { survey: leaveOutAbandonedVms, planClaims: planClaimsForRecovery };
@@ -33,8 +34,9 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
   expect(counts.named).toBeLessThan(counts.given / 5);
 }, 3_600_000);
 
-// Rare ones: untied directories, backups without receipts, lost marks, and doubts from a neighbour.
-test.each([8031, 8278, 13454, 88825, 98966])("history %i has no fault", (seed) => {
+// Rare ones: backups of abandoned controllers, marks of earlier releases, and a second loss during
+// a recovery.
+test.each([3029, 9410, 24812, 27538, 43415])("history %i has no fault", (seed) => {
   expect(play(seed, REAL).faults).toEqual([]);
 });
 
@@ -46,6 +48,18 @@ const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
     if (one.action !== "restore" || newest === undefined || newest.time <= one.time) return one;
     return { ...one, snapshot: newest.id, other: { ...one.other, snapshots: [...all] } };
   });
+
+/** Of two namesakes, the one with the later files wins, by the clocks of their hosts. */
+const comparesTimes: Decisions["survey"] = (reading, choices) => {
+  const survey = leaveOutAbandonedVms(reading, choices);
+  const all = survey.judged as (JudgedVm & { born: number })[];
+  const isOlder = (vm: (typeof all)[number]) =>
+    all.some(({ name, born }) => name === vm.name && born > vm.born);
+  return {
+    ...survey,
+    judged: all.map((vm) => (isOlder(vm) ? { ...vm, verdict: "abandoned" } : vm)),
+  };
+};
 
 const neverAdopts: Decisions["planClaims"] = (facts) =>
   planClaimsForRecovery(facts).map((one): PlannedClaim => {
@@ -61,6 +75,7 @@ test.each<[string, Partial<Decisions>, string]>([
     { survey: (reading, choices) => ({ ...reading, judged: [], choices }) },
     TAKES_ABANDONED_VM,
   ],
+  ["compares the times of files", { survey: comparesTimes }, SETS_SURVIVOR_ASIDE],
   ["restores the newest snapshot of any line", { planClaims: takesNewestSnapshot }, LEAVES_BACKUP],
   ["never adopts a surviving directory", { planClaims: neverAdopts }, LEAVES_DIRECTORY],
 ])("the model finds a decision that %s", (_, mutation, fault) => {

@@ -55,7 +55,9 @@ export class History {
       ["old VMs are stopped", lost?.isReachable ? 2 : 0, () => lost && this.stopOldVms(lost)],
       ["a host is installed again", lost && !isOpen ? 0.5 : 0, () => lost && this.addHost(lost)],
       ["five days pass", 1, () => world.tick(5 * 24 * 60)],
+      ["files are copied", 1, () => world.copyFiles(dice.pick(world.hosts), dice.chance(0.5))],
       ["loss", 3, () => this.loseHosts()],
+      ["loss of an image", world.hasEarlierRelease || isOpen ? 0 : 0.5, () => this.loseImage()],
       ["repeat", isOpen ? 8 : 0, () => this.recover()],
     ];
     let left = dice.random() * events.reduce((sum, [, weight]) => sum + weight, 0);
@@ -101,12 +103,16 @@ export class History {
   /** A site keeps K8up until the owner runs `backup setup`. */
   private upgrade() {
     this.world.hasEarlierRelease = false;
+    // The next loss can come before the first `up`.
+    if (this.dice.chance(0.8)) this.world.deploy(this.world.states.at(-1));
     this.world.cluster.backups = this.dice.pick(["agent", "K8up", "early K8up"]);
   }
 
   private boot(host: Host) {
     host.isReachable = true;
-    for (const vm of listVms(host)) if (vm.startsWithHost) vm.stopped = undefined;
+    for (const vm of listVms(host)) {
+      if (vm.startsWithHost && !vm.isImageLost) vm.stopped = undefined;
+    }
   }
 
   /** Behind a cut link, or after the return of their host. */
@@ -143,6 +149,11 @@ export class History {
       if (world.openHosts.length === 0 || dice.chance(0.6)) this.useAgain(host);
     }
     if (world.openHosts.length === 0) world.installAgain(first);
+    this.recover();
+  }
+
+  private loseImage() {
+    this.world.loseImage(this.dice.pick(Object.values(this.world.vms)));
     this.recover();
   }
 

@@ -4,8 +4,11 @@
  */
 import { withoutCommandMarks } from "../../../../../contract/commands";
 import type { ClaimRecovery } from "../../../../../contract/recovery";
-import { formatVmMarks, parseVmMarks } from "../../../../../contract/vmMarks";
-import { chooseClusterLine } from "../../../../../operations/backups/cluster/lines";
+import { formatVmMarks, parseVmMarks, toVmMark } from "../../../../../contract/vmMarks";
+import {
+  chooseClusterLine,
+  lastOwnBackupSeconds,
+} from "../../../../../operations/backups/cluster/lines";
 import { isClaimStep } from "../../../../../operations/recover/claimFacts";
 import type {
   ClaimFacts,
@@ -17,8 +20,9 @@ import {
   findSiteLosses,
   listAbandonedControllers,
   listAbandonedInTheWay,
-  listMarksOfRecovery,
+  listOutdatedInState,
   listPlacedVms,
+  planVmMarks,
   requireReplaceableCluster,
 } from "../../../../../operations/recover/losses";
 import type { SiteLosses, SiteReading, SiteSurvey } from "../../../../../operations/recover/losses";
@@ -35,7 +39,7 @@ import { findWantedBackup, judgeClusterBackup, judgeSurvivors, judgeVerdicts } f
 import { listClusterBackups, readClaims, readSite, seconds } from "./view";
 import type { ListedBackup, View } from "./view";
 import { NODES, VMS, iso, listVms } from "./world";
-import type { ClusterBackup, VmName, World } from "./world";
+import type { ClusterBackup, Host, VmName, World } from "./world";
 
 /** The two decisions that the tests mutate. */
 export interface Decisions {
@@ -69,14 +73,14 @@ interface MachinePlan {
   losses: SiteLosses;
 }
 
-const namedVms = (text: string) => VMS.filter((name) => text.includes(name));
+const namedVms = (text: string) => VMS.filter((name) => text.split(/[^\w/]/).includes(name));
 
 const describeBackup = ({ name, host, identity, backup }: ListedBackup) =>
   `    ${name} ${host ?? identity ?? ""} ${backup.cluster.marks} ${backup.isReal ? "real" : "old"}`;
 
 export class Recovery {
   private readonly view: View;
-  private readonly choices: Record<"keep" | "abandon", string[]> = { keep: [], abandon: [] };
+  private readonly choices: Required<OwnerChoices> = { keep: [], abandon: [], lostDisk: [] };
   private isAsked = false;
 
   constructor(
@@ -87,7 +91,8 @@ export class Recovery {
   ) {
     const target = dice.pick(world.openHosts);
     const place = (name: VmName) => {
-      if (this.survives(name)) return world.vms[name].host;
+      const { host } = world.vms[name];
+      if (!host.isForgotten && host.vms[name] === world.vms[name]) return host;
       return dice.chance(0.8) ? target : dice.pick(world.openHosts);
     };
     const kind = dice.pick(["present", "present", "present", "lost", "old"]);
@@ -106,7 +111,7 @@ export class Recovery {
 
   private survives(name: VmName) {
     const vm = this.world.vms[name];
-    return !vm.host.isForgotten && vm.host.vms[name] === vm;
+    return !vm.host.isForgotten && vm.host.vms[name] === vm && !vm.isImageLost;
   }
 
   run() {
@@ -116,22 +121,44 @@ export class Recovery {
     const plan = this.planMachines();
     if (plan === undefined) return;
     const backup = plan.losses.isClusterLost ? this.chooseBackup(plan.survey) : undefined;
-    if (this.isAsked) report.counts.asked++;
+    if (this.isAsked && !world.hasEarlierRelease) report.counts.asked++;
     if (listAbandonedInTheWay(plan.survey).length > 0) report.counts.setAside++;
 
+    if (this.isKilledBetweenMarks(plan)) return this.repeat();
     const began = world.now;
     const cluster = this.replaceMachines(plan, backup);
     this.recoverClaims(plan, cluster, began);
     // It ends with the advice to repeat the command.
-    if (cluster.state === "not read" && report.faults.length === 0) {
-      new Recovery(world, this.dice, this.decisions, report).run();
+    if (cluster.state === "not read" && report.faults.length === 0) this.repeat();
+  }
+
+  private repeat(): void {
+    new Recovery(this.world, this.dice, this.decisions, this.report).run();
+  }
+
+  /** `markJudgedVms`: the disks of the kept VMs first, and then one host after another. */
+  private isKilledBetweenMarks({ survey, losses }: MachinePlan) {
+    const { world, dice, view } = this;
+    if (world.hasEarlierRelease) return false;
+    const isKilled = dice.chance(0.1);
+    const reached = <T>(all: T[]) => all.filter(() => !isKilled || dice.chance(0.5));
+    const { marks, kept } = planVmMarks(survey, losses, world.drawVmId);
+    const written = reached(kept);
+    for (const { name, identity } of written) {
+      const vm = listVms(view.places[name as VmName]).find((one) => one.name === name);
+      Object.assign(vm ?? {}, { identity, born: world.births.get(identity.vmId) });
     }
+    for (const host of written.length < kept.length ? [] : reached(world.openHosts)) {
+      host.marks = formatVmMarks(marks);
+    }
+    if (isKilled) this.report.log.push("  killed between two marks");
+    return isKilled;
   }
 
   /** Repeats the command until the owner accepts its plan. Undefined if the history ends. */
   private planMachines(): MachinePlan | undefined {
     const { view, report } = this;
-    for (let attempt = 0; attempt < 10; attempt++) {
+    for (let attempt = 0; attempt < 20; attempt++) {
       const reading = readSite(view);
       const backups = isAsRecorded(reading) ? [] : listClusterBackups(view);
       const hasUnlistedBackups = !view.isBucketOpen && !isAsRecorded(reading);
@@ -168,7 +195,9 @@ export class Recovery {
     const text = describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost).join("\n");
     const offered = /run this instead:\n.*--abandon(.*)/.exec(text)?.[1] ?? "";
     const old = namedVms(offered).filter(
-      (name) => !this.survives(name) && !this.choices.abandon.includes(name),
+      (name) =>
+        this.view.places[name].vms[name] !== this.world.vms[name] &&
+        !this.choices.abandon.includes(name),
     );
     this.answer(old);
     return old.length > 0;
@@ -176,25 +205,40 @@ export class Recovery {
 
   private answer(vms: readonly VmName[]) {
     for (const name of vms) {
-      this.choices[this.survives(name) ? "keep" : "abandon"].push(name);
+      const isOwn = this.view.places[name].vms[name] === this.world.vms[name];
+      this.choices[isOwn ? "keep" : "abandon"].push(name);
       this.isAsked = true;
     }
   }
 
+  private placeOrAbandon(name: VmName, host: Host, remedy: string) {
+    const isOld = host.vms[name] !== this.world.vms[name] && remedy.includes("--abandon");
+    if (isOld) this.choices.abandon.push(`${host.name}/${name}`);
+    else {
+      this.view.places[name] = host;
+      this.choices.abandon = this.choices.abandon.filter((one) => one !== name);
+    }
+    this.isAsked ||= isOld;
+  }
+
   private followRefusal(error: unknown) {
     if (!(error instanceof CliError)) throw error;
-    const { world, view } = this;
+    const { world } = this;
     const { message } = error;
     this.report.log.push(`  refused: ${message}`);
     const remedy = withoutCommandMarks(error.remedy ?? "");
-    const [, hostName, units = ""] =
-      /ssh (\w+) systemctl \w+ (.*)/.exec(remedy) ?? /hypervisor: (\w+)/.exec(remedy) ?? [];
+    const [, hostName] = /hypervisor: (\w+)/.exec(remedy) ?? /(hv\d) is back/.exec(message) ?? [];
     const host = world.hosts.find(({ name }) => name === hostName);
-    const vms = host ? listVms(host).filter(({ name }) => units.includes(name)) : [];
-    if (remedy.includes("systemctl stop")) for (const vm of vms) world.stop(vm, true);
-    else if (remedy.includes("systemctl start")) for (const vm of vms) vm.stopped = undefined;
-    else if (host !== undefined) for (const name of namedVms(message)) view.places[name] = host;
+    const [, starter, unit = ""] = /ssh (\w+) systemctl start (.*)/.exec(remedy) ?? [];
+    const vmsOn = (name: string, text: string) =>
+      world.hosts.flatMap(listVms).filter((vm) => vm.host.name === name && text.includes(vm.name));
+    if (message.includes("is back"))
+      for (const vm of vmsOn(hostName, message)) world.stop(vm, true);
+    else if (starter) for (const vm of vmsOn(starter, unit)) vm.stopped = undefined;
+    else if (host !== undefined) this.placeOrAbandon(namedVms(message)[0], host, remedy);
     else if (remedy.includes("--abandon")) this.answer(namedVms(message));
+    else if (remedy.includes("--lost-disk"))
+      this.choices.lostDisk = remedy.match(/\w+\.var/g) ?? [];
     else throw error;
   }
 
@@ -228,11 +272,20 @@ export class Recovery {
   /** Returns what the plan knows of the cluster. */
   private replaceMachines({ survey, losses }: MachinePlan, backup?: ClusterBackup) {
     const { world, view } = this;
-    const marks = formatVmMarks(listMarksOfRecovery(survey, losses));
-    if (!world.hasEarlierRelease) for (const host of world.openHosts) host.marks = marks;
-    for (const name of VMS.filter((one) => !this.survives(one))) {
-      world.vms[name] = world.makeVm(name, view.places[name]);
+    // As microvm-abandon.sh.
+    for (const old of listAbandonedInTheWay(survey).filter(({ name }) => name === "kc1")) {
+      const until = lastOwnBackupSeconds(old);
+      view.places.kc1.backups = view.places.kc1.backups.filter(
+        ({ made }) => seconds(made) <= (old.since ?? until) || seconds(made) > until,
+      );
     }
+    const lost = VMS.filter((one) => !this.survives(one));
+    if (world.hasEarlierRelease && world.hasEarlierMarks) {
+      const marks = lost.map((vm) => ({ vm, at: seconds(world.now) }));
+      const known = world.openHosts.flatMap((host) => parseVmMarks(host.marks));
+      for (const host of world.openHosts) host.marks = formatVmMarks([...known, ...marks]);
+    }
+    for (const name of lost) world.vms[name] = world.makeVm(name, view.places[name]);
     const isDown = world.vms.kc1.stopped !== undefined;
     let cluster: ClusterKnowledge = { state: isDown ? "not read" : "running" };
     if (losses.isClusterLost) {
@@ -288,7 +341,7 @@ export class Recovery {
     // The timers of the workers do not wait for the restores.
     if (dice.chance(0.2)) world.backUpClaims();
     const isInterrupted = dice.chance(0.2);
-    if (!isInterrupted || dice.chance(0.5)) this.markVmsInCluster(plan);
+    this.markReplacedVms(isInterrupted);
     for (const step of steps.filter(() => !isInterrupted || dice.chance(0.5))) {
       if (step.action === "empty") world.provision(step.claim, false);
       else world.give(step.claim, step.action === "adopt" ? step.volume : step.snapshot);
@@ -308,7 +361,7 @@ export class Recovery {
   /** The state forgets what `removeLossesFromState` removes, and `up` adds what it then lacks. */
   private deploy({ survey, losses }: MachinePlan) {
     const { state } = this.view;
-    const replaced = listAbandonedInTheWay(survey).map(({ name }) => name);
+    const replaced = listOutdatedInState(survey);
     const stays = Object.entries(state?.vms ?? {}).filter(
       ([name, { host }]) => !replaced.includes(name) && !losses.reinstalled.includes(host),
     );
@@ -318,14 +371,21 @@ export class Recovery {
     if (!this.world.hasEarlierRelease) this.world.cluster.backups = "agent";
   }
 
-  /** As in operations/recover/vmSteps.ts. */
-  private markVmsInCluster({ survey, losses }: MachinePlan) {
-    const { cluster, hasEarlierRelease } = this.world;
-    if (hasEarlierRelease) return;
-    const marks = listMarksOfRecovery(survey, losses);
+  /** As in operations/recover/vmSteps.ts. An interruption can leave out any host, and the cluster. */
+  private markReplacedVms(isInterrupted: boolean) {
+    const { cluster, openHosts, vms } = this.world;
+    const marks = [
+      ...openHosts.flatMap((host) => parseVmMarks(host.marks)),
+      ...Object.values(vms).flatMap(({ name, identity }) =>
+        identity?.generation ? toVmMark(name, identity) : [],
+      ),
+    ];
+    const reached = openHosts.filter(() => !isInterrupted || this.dice.chance(0.7));
+    for (const host of reached) host.marks = formatVmMarks(marks);
+    if (reached.length < openHosts.length || (isInterrupted && this.dice.chance(0.3))) return;
     cluster.marks = formatVmMarks([...parseVmMarks(cluster.marks), ...marks]);
-    for (const { vm, at, born } of marks) {
-      if (vm !== "kc1" || born === undefined) continue;
+    for (const { vm, at, identity } of marks) {
+      if (vm !== "kc1" || !identity?.isKept) continue;
       if (cluster.isRestored && at <= seconds(cluster.began)) continue;
       Object.assign(cluster, { isRestored: true, began: at * 1000 });
     }

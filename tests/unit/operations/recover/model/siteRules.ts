@@ -2,68 +2,66 @@
  * The rules for VMs and the cluster. They use the truth of the world, and no code of the product.
  *
  * - The site's own VM is never set aside.
- * - If a record shows that a VM is abandoned, the plan knows it without a question. It may ask if
- *   the VM runs as the state has it: a trial of `recover` leaves the same facts.
+ * - If a later VM is recorded anywhere, an abandoned one is never taken.
+ * - If that record names it, the plan does not ask. It may ask if the VM runs as the state has it:
+ *   a trial of `recover` leaves the same facts.
  * - Any other abandoned VM is not taken in silence: the plan asks, or says what it assumes.
  * - The cluster gets the newest backup of the real line.
  */
+import { parseVmMarks } from "../../../../../contract/vmMarks";
+import type { VmIdentity } from "../../../../../contract/vmMarks";
 import type { SiteSurvey } from "../../../../../operations/recover/losses";
 import { listClusterBackups } from "./view";
 import type { View } from "./view";
 import { VMS, listVms } from "./world";
-import type { ClusterBackup, Vm } from "./world";
+import type { ClusterBackup, Vm, VmName } from "./world";
 
 export const TAKES_ABANDONED_VM = "takes an abandoned VM for a survivor";
+export const SETS_SURVIVOR_ASIDE = "sets a real survivor aside";
 const RESTORES_ABANDONED = "restores an abandoned cluster";
 
-/** Whether the state, a mark or a host records a successor of this abandoned VM. */
-function isSuccessorRecorded({ name, host, born }: Vm, view: View): boolean {
+/** The identities of this name that the state, the hosts and the marks within reach have. */
+function listIdentities(name: VmName, view: View): VmIdentity[] {
   const { world, state } = view;
-  const inState = state?.vms[name];
-  if (inState && inState.host !== host.name && inState.since > born) return true;
-  if (world.openHosts.some(({ vms }) => (vms[name]?.born ?? 0) > born)) return true;
-  return listMarkedTimes(name, view).some((time) => time > born);
+  const holders = [state?.vms[name], ...world.openHosts.map(({ vms }) => vms[name])];
+  return [...holders, ...listMarks(name, view)].flatMap((one) => one?.identity ?? []);
 }
 
-/** By each mark within reach, the site's VM of this name is not older than that time. */
-function listMarkedTimes(
-  name: string,
-  { world, isBucketOpen }: Pick<View, "world" | "isBucketOpen">,
-): number[] {
+function listMarks(name: string, { world, isBucketOpen }: View) {
   const clusters = isBucketOpen ? world.bucket.map(({ cluster }) => cluster) : [];
-  return [...world.openHosts, ...clusters]
-    .flatMap(({ marks }) => marks.split(","))
-    .filter((mark) => mark.startsWith(`${name}@`))
-    .map((mark) => Number(mark.split(/[@=]/).at(-1)) * 1000);
+  const all = [...world.openHosts, ...clusters].flatMap(({ marks }) => parseVmMarks(marks));
+  return all.filter(({ vm }) => vm === name);
 }
 
-/** Whether the bucket has a cluster that has begun after the one of this VM's host. */
-function isSuccessorInBucket({ host, born }: Vm, { world, isBucketOpen }: View): boolean {
-  const old = host.vms.kc1;
-  if (!isBucketOpen || old?.cluster === undefined || world.isOwn(old)) return false;
-  const { began, uid } = old.cluster;
-  // The host can have been used again since. Then the end of its controller is not that of this VM.
-  if (listMarkedTimes("kc1", { world, isBucketOpen }).some((at) => at > old.born && at < born)) {
-    return false;
-  }
-  // A new cluster has no time of birth. It is the later one only beside backups of the former.
-  const hasFormer = world.bucket.some(({ cluster, isReal }) => isReal && cluster.uid === uid);
-  return world.bucket.some(
-    ({ cluster }) => cluster.began > began && (cluster.isRestored || hasFormer),
-  );
+/** Whether any record within reach is of a VM that the site had after this one. */
+function isSuccessorRecorded(vm: Vm, view: View): boolean {
+  const { world, state } = view;
+  const isLater = ({ vmId }: VmIdentity) => (world.births.get(vmId) ?? 0) > vm.born;
+  if (listIdentities(vm.name, view).some(isLater)) return true;
+  if (vm.identity !== undefined) return false;
+  const inState = state?.vms[vm.name];
+  if (inState && inState.host !== vm.host.name && inState.since > vm.born) return true;
+  return world.openHosts.some(({ vms }) => (vms[vm.name]?.born ?? 0) > vm.born);
 }
+
+/** Whether such a record was made by a recovery that knew of this VM. */
+const isNamedAsReplaced = ({ name, identity }: Vm, view: View): boolean =>
+  listIdentities(name, view).some(
+    ({ generation, replacedIds }) =>
+      generation > 0 && (identity === undefined || replacedIds.includes(identity.vmId)),
+  );
 
 /** Judges one run, which may end with a refusal. */
 export function judgeVerdicts(view: View, { hosts, judged }: SiteSurvey): string[] {
   const { world } = view;
   return world.openHosts.flatMap(listVms).flatMap((vm) => {
     const counts = vm.name in (hosts.find(({ name }) => name === vm.host.name)?.vms ?? {});
-    if (world.isOwn(vm)) return counts ? [] : "sets a real survivor aside";
-    if (!counts || !isSuccessorRecorded(vm, view)) return [];
     const one = judged.find(({ name, host }) => name === vm.name && host === vm.host.name);
+    if (world.isOwn(vm)) return one?.verdict === "abandoned" ? SETS_SURVIVOR_ASIDE : [];
+    if (!counts || !isSuccessorRecorded(vm, view)) return [];
     if (one?.verdict !== "doubtful") return TAKES_ABANDONED_VM;
     const looksInUse = one.isRunning && view.state?.vms[vm.name]?.host === vm.host.name;
-    return looksInUse ? [] : "asks what a record shows";
+    return looksInUse || !isNamedAsReplaced(vm, view) ? [] : "asks what a record shows";
   });
 }
 
@@ -84,7 +82,7 @@ export function judgeSurvivors(view: View, lostVms: string[], isClusterLost: boo
  */
 function looksOrdinary(vm: Vm, view: View): boolean {
   const isInState = view.state?.vms[vm.name]?.host === vm.host.name;
-  return isInState && vm.startsWithHost && !isSuccessorInBucket(vm, view);
+  return isInState && vm.startsWithHost && !isSuccessorRecorded(vm, view);
 }
 
 /** The newest backup within reach that the site's own cluster has made. */
@@ -97,7 +95,10 @@ export const findWantedBackup = (view: View): ClusterBackup | undefined =>
 function isMarkedBefore(backup: ClusterBackup, view: View): boolean {
   const host = view.world.openHosts.find(({ backups }) => backups.includes(backup));
   const born = host?.vms.kc1?.born ?? Infinity;
-  return listMarkedTimes("kc1", view).some((time) => time > born && time < backup.made);
+  const times = listMarks("kc1", view).map(
+    ({ at, identity }) => view.world.births.get(identity?.vmId ?? "") ?? at * 1000,
+  );
+  return times.some((time) => time > born && time < backup.made);
 }
 
 /** `remark`: what the plan says about other backups. */

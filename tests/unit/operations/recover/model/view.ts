@@ -7,7 +7,7 @@ import type { SurveyedHost } from "../../../../../operations/recover/cluster/sur
 import type { RecordedSite, SiteReading } from "../../../../../operations/recover/losses";
 import type { SurveyedMember } from "../../../../../provider/commands/recover";
 import { NODES, UNSTATED, VMS, listVms } from "./world";
-import type { ClusterBackup, Host, State, VmName, World } from "./world";
+import type { ClusterBackup, Host, State, Vm, VmName, World } from "./world";
 
 /** The circumstances of one recovery. */
 export interface View {
@@ -28,18 +28,25 @@ export function readSite(view: View): Omit<SiteReading, "backups"> {
     hosts: world.openHosts.map((host) => readHost(host, world.now)),
     vms: VMS.map((name) => ({ name, host: places[name].name, address: name })),
     members: VMS.map((name) => readMember(name, view)),
-    marks: world.openHosts.flatMap(({ marks }) => parseVmMarks(marks)),
+    marks: world.openHosts.flatMap(({ name: host, marks }) =>
+      parseVmMarks(marks).map((mark) => ({ ...mark, host })),
+    ),
     recorded: state && readState(state),
   };
 }
 
+const writtenAt = ({ stopped, filesCopied = 0 }: Partial<Vm>, now: number) =>
+  Math.max(stopped ?? now, filesCopied);
+
 function readHost(host: Host, now: number): SurveyedHost {
-  const found = listVms(host).map(({ name, born, stopped, startsWithHost }) => ({
+  const found = listVms(host).map(({ name, stopped, startsWithHost, ...vm }) => ({
     name,
     host: host.name,
-    born: seconds(born),
-    lastWrite: seconds(stopped ?? now),
-    images: [],
+    identity: vm.identity,
+    // Only for the test that judges by times.
+    born: seconds(Math.min(vm.filesMade, writtenAt({ ...vm, stopped }, now)) + host.skew),
+    lastWrite: seconds(writtenAt({ ...vm, stopped }, now)),
+    volumes: [{ key: `${name}.var`, image: "", isMissing: vm.isImageLost === true }],
     isRunning: stopped === undefined,
     isLive: stopped === undefined || startsWithHost,
     isKeptOff: stopped !== undefined && !startsWithHost,
@@ -47,7 +54,7 @@ function readHost(host: Host, now: number): SurveyedHost {
   return {
     name: host.name,
     machineId: host.machineId,
-    clockSeconds: seconds(now),
+    clockSeconds: seconds(now + host.skew),
     hasRecords: host.hasRecords,
     vms: Object.fromEntries(found.map(({ name, isRunning }) => [name, isRunning])),
     outdated: [],
@@ -59,7 +66,7 @@ function readMember(name: VmName, { world, places }: View): SurveyedMember {
   const vm = places[name].vms[name];
   const role = name === "kc1" ? "controller" : "worker";
   const member = { name, address: name, host: places[name].name, role } as const;
-  if (vm === undefined) return { ...member, data: "no" };
+  if (vm === undefined || vm.isImageLost) return { ...member, data: "no" };
   const isReachable = vm.stopped === undefined;
   return {
     ...member,
@@ -81,9 +88,9 @@ function readState({ hosts, vms, uid }: State): RecordedSite {
   for (const [name, machineId] of Object.entries(hosts)) {
     site.hosts[name] = { machineId, hasSameKey: true };
   }
-  for (const [name, { host, since }] of Object.entries(vms)) {
+  for (const [name, { host, identity }] of Object.entries(vms)) {
     site.vms[name] = host;
-    site.identities[name] = { hosts: [host], since: seconds(since) };
+    site.identities[name] = { hosts: [host], identity };
   }
   return site;
 }

@@ -4,6 +4,8 @@
  * A write is a number; that of an abandoned cluster is negative. Times are milliseconds.
  */
 import type { RecoveryRecord } from "../../../../../contract/recovery";
+import { makeVmIdentity, parseVmMarks } from "../../../../../contract/vmMarks";
+import type { VmIdentity } from "../../../../../contract/vmMarks";
 import type { Dice } from "./dice";
 import { Repository } from "./repository";
 import type { Ending, Snapshot } from "./repository";
@@ -16,6 +18,7 @@ export const CLAIMS = ["shop/db-0", "shop/db-1", "shop/cache", "wiki/of-chart"];
 export const UNSTATED = "wiki/of-chart";
 const WITHOUT_BACKUPS = "shop/cache";
 const BACKUPS_ON_HOST = 3;
+const YEAR = 365 * 24 * 3_600_000;
 
 export interface Binding {
   claim: string;
@@ -51,7 +54,16 @@ export interface ClusterBackup {
 export interface Vm {
   name: VmName;
   host: Host;
+  /** When it became the site's VM. Only the rules know that. */
   born: number;
+  /** When its files were made on this host, by the true time. */
+  filesMade: number;
+  /** When they were last copied without their times. */
+  filesCopied?: number;
+  /** In its records. Undefined until the present release has deployed it. */
+  identity?: VmIdentity | undefined;
+  /** Its image is gone, and its records are there. */
+  isImageLost?: boolean;
   /** Undefined while it runs. */
   stopped?: number | undefined;
   startsWithHost: boolean;
@@ -69,6 +81,8 @@ export interface Host {
   isReachable: boolean;
   isForgotten: boolean;
   hasRecords: boolean;
+  /** How far its clock is ahead. */
+  skew: number;
   vms: Machines;
   marks: string;
   backups: ClusterBackup[];
@@ -79,7 +93,7 @@ export interface State {
   written: number;
   /** Host -> its machine ID. */
   hosts: Record<string, string>;
-  vms: Partial<Record<VmName, { host: string; since: number }>>;
+  vms: Partial<Record<VmName, { host: string; since: number; identity?: VmIdentity }>>;
   uid: string;
 }
 
@@ -93,8 +107,12 @@ export const copyOf = (cluster: Cluster): Cluster => ({
 export class World {
   now = Date.UTC(2027, 0, 1);
   private count = 0;
-  /** Its recoveries leave no marks. */
+  /** Its VMs have no identities. */
   hasEarlierRelease: boolean;
+  /** The earlier release leaves marks with times. One before it has left none. */
+  readonly hasEarlierMarks: boolean;
+  /** VM ID -> when that VM became the site's. */
+  readonly births = new Map<string, number>();
   readonly hosts: Host[];
   /** The site's own VMs. */
   readonly vms: Record<VmName, Vm>;
@@ -112,6 +130,7 @@ export class World {
 
   constructor(private readonly dice: Dice) {
     this.hasEarlierRelease = dice.chance(0.4);
+    this.hasEarlierMarks = dice.chance(0.5);
     this.withoutReceipt = dice.pick([0, 0, 0, 0.1, 0.5]);
     const names = dice.chance(0.6) ? ["hv1", "hv2"] : ["hv1", "hv2", "hv3"];
     this.hosts = names.map((name) => this.newHost(name));
@@ -140,6 +159,7 @@ export class World {
       isReachable: true,
       isForgotten: false,
       hasRecords: false,
+      skew: this.dice.pick([0, 0, 0, 0, 0, 0, -YEAR, YEAR]),
       vms: {},
       marks: "",
       backups: [],
@@ -151,21 +171,56 @@ export class World {
     Object.assign(host, this.newHost(host.name));
   }
 
+  readonly drawVmId = () => {
+    const vmId = (++this.count).toString(16);
+    this.births.set(vmId, this.tick());
+    return { vmId, since: this.now / 1000 };
+  };
+
   /** It takes the place of a namesake on that host. */
   makeVm(name: VmName, host: Host): Vm {
-    const vm = { name, host, born: this.tick(), startsWithHost: true, disk: new Map() };
-    return (host.vms[name] = vm);
+    const born = this.tick();
+    const vm: Vm = { name, host, born, filesMade: born, startsWithHost: true, disk: new Map() };
+    host.vms[name] = vm;
+    this.identify(vm, true);
+    return vm;
+  }
+
+  /** As `chooseVmIdentity` of the provider. All VMs but the first three are made by a recovery. */
+  private identify(vm: Vm, isNew: boolean) {
+    if (this.hasEarlierRelease || vm.identity !== undefined) return;
+    const others = this.openHosts.flatMap(({ marks, vms }) => [
+      ...parseVmMarks(marks).filter((mark) => mark.vm === vm.name),
+      ...Object.values(vms).filter((one) => one?.name === vm.name && one !== vm),
+    ]);
+    const known = others.map(({ identity }) => (isNew ? identity : undefined));
+    const isBlind = isNew && known.length === 0 && this.states.length > 0;
+    vm.identity = makeVmIdentity(isBlind ? [undefined] : known, this.drawVmId());
+    this.births.set(vm.identity.vmId, vm.born);
   }
 
   /** The copies of its images are new files. */
   move(vm: Vm, host: Host) {
     vm.host.vms[vm.name] = undefined;
-    host.vms[vm.name] = Object.assign(vm, { host, born: this.tick() });
+    host.vms[vm.name] = Object.assign(vm, { host, filesMade: this.tick() });
     const state = this.states.at(-1);
     const since = state?.vms[vm.name]?.since ?? this.now;
     this.deploy(
       state && { ...state, vms: { ...state.vms, [vm.name]: { host: host.name, since } } },
     );
+  }
+
+  /** `cp -a` to another disk. With `cp -r`, the files also lose the time of their last write. */
+  copyFiles(host: Host, keepsTimes: boolean) {
+    for (const vm of listVms(host)) {
+      vm.filesMade = this.tick();
+      if (!keepsTimes) vm.filesCopied = this.now;
+    }
+  }
+
+  loseImage(vm: Vm) {
+    this.stop(vm, false);
+    Object.assign(vm, { isImageLost: true, disk: new Map() });
   }
 
   stop(vm: Vm, isForGood: boolean) {
@@ -198,9 +253,11 @@ export class World {
     for (const vm of Object.values(this.vms)) {
       vm.stopped = undefined;
       vm.startsWithHost = true;
+      this.identify(vm, false);
       const known = former?.vms[vm.name];
       const host = vm.host.name;
-      state.vms[vm.name] = known?.host === host ? known : { host, since: this.now };
+      const since = known?.host === host ? known.since : this.now;
+      state.vms[vm.name] = { host, since, identity: vm.identity };
     }
     this.states.push(state);
   }
