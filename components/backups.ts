@@ -17,8 +17,9 @@ import { listStoppedMembers } from "../site/cluster/stoppedMembers";
 import { hasBucketOnlyInTree } from "../site/gitops/backups";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { BucketModel, SiteModel } from "../site/model";
-import type { Cluster, EarlierBackupsArgs } from "./cluster";
+import type { Cluster } from "./cluster";
 import { projectDirectory } from "./project/project";
+import type { ProviderArgs } from "./resources";
 import { resourceClass } from "./sdk/managed";
 import type { ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
@@ -74,8 +75,10 @@ function bucketArgs({ region, ca, appendOnly, retention }: BucketModel) {
 const repositoryOfStack = ({ address }: BucketModel): string =>
   `${address}/${pulumi.getProject()}.${pulumi.getStack()}`;
 
-/** Where `K0sCluster` looks for the backups of an earlier cluster. */
-export function earlierBackupsArgs(model: SiteModel): EarlierBackupsArgs {
+/** Where the provider looks for the backups of an earlier cluster, and for the marks of VMs. */
+export function earlierBackupsArgs(
+  model: SiteModel,
+): Pick<ProviderArgs, "backupRepository" | "backupCredentials"> {
   if (model.copy !== undefined) return {};
   const bucket = model.cluster?.backup?.bucket;
   if (bucket === undefined) return hasBucketOnlyInTree(model) ? { backupRepository: "" } : {};

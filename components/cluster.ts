@@ -12,7 +12,7 @@ import { k0sDataVolumes, withFingerprintColons } from "./providerInputs";
 import type { MicroVm } from "./microVm";
 import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
-import type { K0sClusterArgs, K0sMember, PlannedMember } from "./resources";
+import type { K0sMember, PlannedMember } from "./resources";
 import type { FlakeOutput } from "../evaluation/evaluate";
 import type { HypervisorHost } from "./hypervisorHost";
 import { renameAliases } from "./sdk/options";
@@ -64,7 +64,7 @@ export class Cluster extends pulumi.ComponentResource {
     this.registerOutputs({ output: this.output });
   }
 
-  private cluster({ cluster, members, built, machines, backups }: ClusterArgs): K0sCluster {
+  private cluster({ cluster, members, built, machines }: ClusterArgs): K0sCluster {
     const { podNetwork, serviceNetwork, nodeLocalLoadBalancing, caFingerprint } = cluster;
     const both = (ipv4: string, ipv6?: string): string => [ipv4, ipv6 ?? []].flat().join(",");
     return new K0sCluster(
@@ -94,7 +94,6 @@ export class Cluster extends pulumi.ComponentResource {
         ),
         taints: taintsOf(members),
         dataVolumes: k0sDataVolumes(members),
-        ...backups,
       },
       {
         parent: this,
@@ -122,8 +121,6 @@ function controllersOf(
   return Promise.all(controllers.flatMap(({ name }) => machines.get(name)?.started ?? []));
 }
 
-export type EarlierBackupsArgs = Pick<K0sClusterArgs, "backupRepository" | "backupCredentials">;
-
 export interface ClusterArgs {
   cluster: ClusterModel;
   /** The VMs with a role. */
@@ -132,7 +129,6 @@ export interface ClusterArgs {
   /** The registered VMs of the site. */
   machines: ReadonlyMap<string, MicroVm>;
   hosts: ReadonlyMap<string, HypervisorHost>;
-  backups?: EarlierBackupsArgs;
 }
 
 interface NodesArgs extends ClusterArgs {

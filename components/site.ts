@@ -279,8 +279,7 @@ function registerCluster(
   const { cluster, vms } = model;
   if (cluster === undefined) return undefined;
   const members = vms.filter(({ name, role }) => role !== undefined && machines.has(name));
-  const backups = earlierBackupsArgs(model);
-  return new Cluster({ cluster, members, built, machines, hosts, backups }, options);
+  return new Cluster({ cluster, members, built, machines, hosts }, options);
 }
 
 type Dependencies = pulumi.Input<pulumi.Resource>[];
@@ -396,7 +395,8 @@ export function providerArgs({
 }: Pick<SiteArgs, "model" | "privateKey" | "helm">): ProviderArgs {
   const { agent, identityFiles } = model.credentials;
   const hosts = providerHostsJson(model.hypervisors);
-  return { hosts, agent, identityFiles, privateKey, cluster: clusterJson(model), helm };
+  const cluster = clusterJson(model);
+  return { hosts, agent, identityFiles, privateKey, cluster, helm, ...earlierBackupsArgs(model) };
 }
 
 /**

@@ -17,6 +17,13 @@ export interface InputDescriptions extends Record<string, unknown> {
     identityFiles?: unknown;
     /** A private key in OpenSSH format. It is kept encrypted in the state. Secret. */
     privateKey?: unknown;
+    /**
+     * The stack's repository in the bucket, which the guards of data read. Empty: its address is
+     * unknown. Default: none.
+     */
+    backupRepository?: unknown;
+    /** The variables of restic for that repository. Default: none. Secret. */
+    backupCredentials?: unknown;
     /** The program `helm`, version 4, on this machine. Default: helm, found on PATH. */
     helm?: unknown;
     /** The k0s cluster of the site. Default: none. */
@@ -335,13 +342,6 @@ export interface InputDescriptions extends Record<string, unknown> {
      * previous one. Default: none.
      */
     dataVolumes?: unknown;
-    /**
-     * The stack's repository in the bucket. A new cluster beside backups there needs consent.
-     * Empty: its address is unknown. Default: none.
-     */
-    backupRepository?: unknown;
-    /** The variables of restic for that repository, as JSON. Default: none. Secret. */
-    backupCredentials?: unknown;
   };
   K0sNode: {
     /** Name of the hypervisor in the provider's configuration. */
@@ -676,6 +676,8 @@ export interface OutputDescriptions extends Record<string, unknown> {
     status?: unknown;
     /** owned, renamed, altered, missing or `owned by URN`. */
     ownership?: unknown;
+    /** The generation and the ID of its VM's disks, which tell them from a namesake's. */
+    identity?: unknown;
     /**
      * The content of the image: `as stated`, `no label`, `no file system`, `another file system:
      * TYPE`, `another label: LABEL`, `truncated: it had N MiB`, `replaced: its VM has another file
@@ -884,7 +886,8 @@ export interface OutputDescriptions extends Record<string, unknown> {
 /** The inputs and outputs of each resource. */
 export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   Provider: [
-    "hosts", "agent", "identityFiles", "privateKey", "helm", "cluster",
+    "hosts", "agent", "identityFiles", "privateKey", "backupRepository", "backupCredentials",
+    "helm", "cluster",
   ],
   Hypervisor: [
     "host", "renamedFrom", "endpoint", "bridge", "nic", "bonds", "networks", "shared", "wants",
@@ -904,7 +907,7 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   ],
   Volume: [
     "host", "renamedFrom", "machineId", "movedFrom", "vm", "name", "image", "sizeMiB", "fsType",
-    "label", "onDelete", "wipe", "address", "status", "ownership", "content",
+    "label", "onDelete", "wipe", "address", "status", "ownership", "identity", "content",
   ],
   NixClosure: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "roots", "build", "packages", "paths",
@@ -921,9 +924,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   K0sCluster: [
     "name", "endpoint", "virtualIp", "serviceAddresses", "retainVolumes", "needsBackups",
     "addressCheck", "sans", "podNetwork", "serviceNetwork", "nodeLocalLoadBalancing",
-    "caFingerprint", "maxUnavailable", "members", "taints", "dataVolumes", "backupRepository",
-    "backupCredentials", "founder", "kubeconfig", "kubeconfigStatus", "unavailable", "outdated",
-    "stopping", "ownership",
+    "caFingerprint", "maxUnavailable", "members", "taints", "dataVolumes", "founder", "kubeconfig",
+    "kubeconfigStatus", "unavailable", "outdated", "stopping", "ownership",
   ],
   K0sNode: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "hostName", "address", "role",

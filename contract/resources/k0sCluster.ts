@@ -103,17 +103,6 @@ export const inputs = z.object({
       "Member -> the volume with its data of k0s. The preview of a new cluster looks there for " +
         "a previous one. Default: none.",
     ),
-  backupRepository: z
-    .string()
-    .optional()
-    .describe(
-      "The stack's repository in the bucket. A new cluster beside backups there needs consent. " +
-        "Empty: its address is unknown. Default: none.",
-    ),
-  backupCredentials: z
-    .string()
-    .optional()
-    .describe("The variables of restic for that repository, as JSON. Default: none."),
 });
 export type Inputs = z.infer<typeof inputs>;
 

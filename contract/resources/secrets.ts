@@ -6,11 +6,11 @@ export const SECRET_PROPERTIES = {
   Backups: { secretInputs: ["password", "accessKey", "secretKey", "pingUrl"] },
   FluxHandOver: { secretInputs: ["secretObjects"] },
   GitSeed: { secretInputs: ["password", "webhook"] },
-  K0sCluster: { secretInputs: ["backupCredentials"], secretOutputs: ["kubeconfig"] },
+  K0sCluster: { secretOutputs: ["kubeconfig"] },
   MicroVm: { secretInputs: ["guestKey"] },
   Seed: { secretInputs: ["login"] },
   SiteBackup: { secretInputs: ["password", "accessKey", "secretKey"] },
 } as const;
 
 /** The same for the provider's configuration. */
-export const SECRET_CONFIG_KEYS = ["privateKey"] as const;
+export const SECRET_CONFIG_KEYS = ["privateKey", "backupCredentials"] as const;

@@ -35,7 +35,7 @@ const VERSION = "2";
 /** Inputs that decide only about a warning or a refusal. Plans of older releases lack them. */
 const WARNING_INPUTS: { [T in ResourceType]?: ResourceProperty<T>[] } = {
   Hypervisor: ["memoryLimitMiB", "stoppedVms", "virtualIp"],
-  K0sCluster: ["dataVolumes", "backupRepository", "backupCredentials"],
+  K0sCluster: ["dataVolumes"],
   K0sNode: ["nameservers", "mounts"],
 };
 

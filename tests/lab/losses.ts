@@ -1,7 +1,17 @@
 /** Loses parts of the lab's site, and recovers as a user does who reads only the screens. */
 import { cutPower, rebootHost, renewHost } from "../../lab/machines/hosts";
 import { HOSTS } from "../../lab/machines/network";
-import { STACK, STACK_NAME, execute, expectNoChanges, ok, program, pulumi, resultOf } from "./lab";
+import {
+  STACK,
+  STACK_NAME,
+  execute,
+  expectNoChanges,
+  ok,
+  on,
+  program,
+  pulumi,
+  resultOf,
+} from "./lab";
 
 const hostsNamed = (names: string[]) => HOSTS.filter(({ name }) => names.includes(name));
 
@@ -35,6 +45,31 @@ export async function joinLink(name: string) {
     await execute("ip", "link", "set", host.name, "up");
   }
 }
+
+/** Ends the VMs that run behind a cut link, and boots their host with its link. */
+export async function rebootCutOffHost(name: string) {
+  for (const host of hostsNamed([name])) {
+    await cutPower(host);
+    await execute("ip", "route", "del", "unreachable", `${host.address}/32`);
+    await rebootHost(host, true);
+  }
+}
+
+/**
+ * The lab's hosts share the clock of this machine. So this moves what the product reads of it: the
+ * answer of `date`, and the times of the records. A new installation ends it.
+ */
+export const setClockBack = (name: string) =>
+  on(
+    name,
+    `cat >/usr/local/bin/date <<'END'
+#!/bin/sh
+[ "$*" != +%s ] || exec /bin/date --date='1 year ago' +%s
+exec /bin/date "$@"
+END
+chmod +x /usr/local/bin/date
+find /var/lib/pulumi-microvm -name '*.json' -exec touch --date='1 year ago' {} +`,
+  );
 
 /** With empty disks. Also for a host that `killHost` has ended. */
 export async function reinstallHosts(...names: string[]) {

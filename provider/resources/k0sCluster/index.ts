@@ -220,14 +220,7 @@ export const k0sClusterResource: ResourceDefinition<Inputs, State> = {
     serviceNetwork: FIXED,
     nodeLocalLoadBalancing: FIXED,
   },
-  incidental: [
-    "virtualIp",
-    "addressCheck",
-    "taints",
-    "dataVolumes",
-    "backupRepository",
-    "backupCredentials",
-  ],
+  incidental: ["virtualIp", "addressCheck", "taints", "dataVolumes"],
   mirrored: [],
   keepsInputs: true,
 

@@ -5,6 +5,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
+import { RECOVERY_ENV } from "../../../contract/recovery";
 import { makeVmIdentity, parseVmMarks } from "../../../contract/vmMarks";
 import type { VmIdentity, VmMark } from "../../../contract/vmMarks";
 import { contactableHosts } from "../../../observation/guests";
@@ -16,7 +17,6 @@ import type { KnownVmMark, VmEvidence } from "../../../observation/namesakes/ver
 import { hasRecoveryRecord, readVmMarksOfHost } from "../../../observation/recoveryRecord";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
-import { inheritedLockHolder } from "../../rollout/lockHolder";
 import { listEarlierBackups } from "../shared/earlierBackups";
 
 export interface VmOnHost {
@@ -103,7 +103,7 @@ export async function refuseAbandonedVm(
   const { pool } = context;
   const vm = { name: place.name, host: pool.nameOf(place.host) };
   // `recover` has judged each VM, with the word of the owner.
-  if (inheritedLockHolder() !== "") return;
+  if (process.env[RECOVERY_ENV]) return;
   if (madeInRun.get(pool)?.has(`${vm.host}/${vm.name}`) === true) return;
   const found = findVm(context, await pool.get(vm.host).read(context), vm);
   if (found === undefined) return;

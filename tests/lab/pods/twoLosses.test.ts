@@ -1,23 +1,39 @@
 /**
  * A site of two hosts loses one, gets it back, and loses the other: first with the state, and then
- * the other way round without it. No host is installed again. The tests build on each other.
+ * the other way round without it. No host is installed again, each boots normally, and the clock of
+ * hv2 is a year behind. Plain Pulumi is tried wherever it could revive an old VM. The tests build on
+ * each other.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expectScreen } from "../../screens";
 import { soakDescribe } from "../../selection";
 import { each, kubectl } from "../cluster";
-import { execute, expectNoChanges, ok, on, program, resultOf, until, up } from "../lab";
+import {
+  STACK,
+  expectNoChanges,
+  failing,
+  lab,
+  ok,
+  on,
+  program,
+  pulumi,
+  resultOf,
+  until,
+  up,
+} from "../lab";
 import {
   RECOVER,
   cutLink,
-  joinLink,
   killHost,
   loseState,
+  rebootCutOffHost,
   reinstallHosts,
   reviveHost,
+  setClockBack,
 } from "../losses";
-import { findOldDisk, purgeOldDisk, rescueFiles } from "../returnedHost";
+import { findOldDisk, keepOldVmsOff, purgeOldDisk, rescueFiles } from "../returnedHost";
 import { PodSite, manifests } from "./podSite";
 
 const VMS = ["kc1", "kw1", "kw2"];
@@ -38,20 +54,25 @@ async function expectRows(rows: string) {
   expect(await inApps("echo $(cat $rows)")).toEqual([rows, rows]);
 }
 
-/** Runs the commands that a screen prints to keep the old VMs of the host off. */
-async function keepOldVmsOff(host: string, screen: string) {
-  expect(screen).toContain(`${host} is back`);
-  const commands = [...screen.matchAll(RegExp(`ssh ${host} (rm|systemctl) .*`, "g"))];
-  expect(commands).toHaveLength(2);
-  for (const [words] of commands) await ok(program(...words.split(" ")));
-  // Each side has learned the other's hardware addresses.
-  await execute("ip", "neighbour", "flush", "all");
+const listRunningVms = (host: string) =>
+  on(host, "systemctl list-units --state=active --no-legend --plain 'microvm@*' | cut -d ' ' -f 1");
+
+/** Each consent that Pulumi's refusal names is given. No VM starts all the same. */
+async function expectPlainUpRefused(host: string, says: RegExp) {
+  const running = await listRunningVms(host);
+  const words = ["pulumi", "up", "--yes", "--non-interactive", STACK];
+  let text = await failing(lab(["exec", ...words]));
+  const [consent] = /PULUMI_MICROVM_CONSENT=\S+/.exec(text) ?? [];
+  if (consent) text = await failing(lab(["exec", "env", consent, ...words]));
+  expect(text).toMatch(says);
+  expect(await listRunningVms(host)).toBe(running);
 }
 
-/** The rows of the wiki on the old disk of kw1, by the steps of docs/returned-host.md. */
+const REPLACED = /the site has replaced this k[^]*recover/;
+
+/** The rows of the wiki on the old disk of kw1. */
 async function rescueRows(host: string): Promise<string> {
-  const disk = await findOldDisk(host, "kw1");
-  const { files, target } = await rescueFiles(disk, { pod: "home/wiki", file: "wiki" });
+  const { files, target } = await rescueFiles(host, "home/wiki", true);
   const rows = readFileSync(join(files, "wiki"), "utf8");
   rmSync(target, { recursive: true });
   return rows.trim().replaceAll("\n", " ");
@@ -60,10 +81,13 @@ async function rescueRows(host: string): Promise<string> {
 soakDescribe("two losses", () => {
   const site = new PodSite();
   site.use();
+  const firstState = join(tmpdir(), `first-state-${process.pid}.json`);
+  afterAll(() => rmSync(firstState, { force: true }));
   afterAll(() => reinstallHosts("hv1", "hv2"));
 
   const moveAllTo = (host: string, lost?: string) =>
     site.set({
+      "hypervisors.hv2.checks.clock": "off",
       ...(lost && { [`hypervisors.${lost}.forget`]: true }),
       ...each(VMS, "hypervisor", host),
     });
@@ -86,19 +110,27 @@ soakDescribe("two losses", () => {
     const setUpBackups = await site.prepareBackups();
     await ok(setUpBackups());
     await restoreAndWrite("unsaved");
+    await ok(pulumi("stack", "export", "--file", firstState, STACK));
   });
 
   test("hv1 is cut off, and the site goes on on hv2", async () => {
     await cutLink("hv1");
+    await setClockBack("hv2");
     await moveAllTo("hv2", "hv1");
     await ok(program(...RECOVER));
     await expectRows("first");
     await addRow("second");
     await ok(program("backup"));
+    await setClockBack("hv2");
   });
 
-  test("hv1 returns, and has the last writes of the restored volume", async () => {
-    await joinLink("hv1");
+  test("hv1 boots, holds its old VMs back, and has the last writes", async () => {
+    await rebootCutOffHost("hv1");
+    await until("the autostart", 120, () =>
+      on("hv1", "grep -l held-back /var/lib/pulumi-microvm/autostart/k[cw]1 | wc -l | grep 2"),
+    );
+    expect(await listRunningVms("hv1")).toBe("");
+    await expectRows("first second");
     await keepOldVmsOff("hv1", (await program("status")).stdout);
     expect(await rescueRows("hv1")).toBe("first unsaved");
   });
@@ -106,6 +138,12 @@ soakDescribe("two losses", () => {
   test("hv2 dies: with the state, hv1 gets the real line, and keeps its old disks", async () => {
     await killHost("hv2");
     await moveAllTo("hv1", "hv2");
+    await expectPlainUpRefused("hv1", /recover/);
+    await ok(pulumi("stack", "export", "--file", `${firstState}.new`, STACK));
+    await ok(pulumi("stack", "import", "--file", firstState, STACK));
+    await expectPlainUpRefused("hv1", REPLACED);
+    await ok(pulumi("stack", "import", "--file", `${firstState}.new`, STACK));
+    rmSync(`${firstState}.new`);
     const text = await resultOf(...RECOVER);
     expect(text).toMatch(/kc1, kw1, kw2 +new on hv1/);
     expect(text).toMatch(/home\/wiki +from the backup[^]*is recovered/);
@@ -122,14 +160,16 @@ soakDescribe("two losses", () => {
     await killHost("hv1");
     await loseState();
     await reviveHost("hv2");
+    await setClockBack("hv2");
     await moveAllTo("hv2", "hv1");
     const refused = await program(...RECOVER);
-    expect(refused).toMatchObject({ code: 3, text: expect.stringContaining("has replaced") });
-    await keepOldVmsOff("hv2", refused.text);
-    expect(await program("up", "--yes", "--take-over")).toMatchObject({
+    expect(refused).toMatchObject({
       code: 3,
-      text: expect.stringMatching(/take over the old k[^]*recover/),
+      text: expect.stringMatching(/a\s+later\s+generation/),
     });
+    await keepOldVmsOff("hv2", refused.text);
+    expect(await failing(program("up", "--yes", "--take-over"))).toMatch(REPLACED);
+    await expectPlainUpRefused("hv2", REPLACED);
     expect(await resultOf(...RECOVER)).toMatch(/kc1, kw1, kw2 +new on hv2[^]*is recovered/);
     await expectRows("first second third");
     await expectNoChanges();

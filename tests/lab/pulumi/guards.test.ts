@@ -2,6 +2,8 @@
  * Each guard of data holds for plain Pulumi as for our commands, and its remedy works. To add a
  * guard, add a row to `GUARDS`. CI has a cheaper test of each.
  */
+import { sha256 } from "../../../base/hash";
+import { formatVmMarks, makeVmIdentity, toVmMark } from "../../../contract/vmMarks";
 import { soakTest } from "../../selection";
 import { caFingerprint, clusterSite, kubectl, useCluster } from "../cluster";
 import { MAIN, STACK, STACK_NAME, bootId, consentIn, destroy, expectNoChanges } from "../lab";
@@ -17,7 +19,7 @@ import {
   up,
 } from "../lab";
 import type { Ended } from "../lab";
-import { loseState } from "../losses";
+import { RECOVER, loseState } from "../losses";
 import { SiteCopy } from "../site";
 
 const site = new SiteCopy(false, {
@@ -72,7 +74,25 @@ const APP = [
   },
 ];
 
+const MARKS = `/var/lib/pulumi-microvm/recovery.${sha256(`urn:pulumi:${STACK_NAME}::pulumi-microvm::`)}.vms`;
+
 const GUARDS: Guard[] = [
+  {
+    name: "an abandoned VM starts",
+    verb: "up",
+    async arrange() {
+      await on("hv1", "systemctl stop microvm@c1");
+      const record = await on("hv1", "cat /var/lib/pulumi-microvm/volumes/c1.var.json");
+      const successor = makeVmIdentity([JSON.parse(record)], { vmId: "ab", since: 0 });
+      await on("hv1", `echo ${formatVmMarks([toVmMark("c1", successor)])} >${MARKS}`);
+      return () => on("hv1", "systemctl show microvm@c1 --property=ActiveState");
+    },
+    says: /the site has replaced this c1[^]*recover/,
+    async remedy() {
+      await ok(program(...RECOVER, "--keep", "c1"));
+      return [];
+    },
+  },
   {
     name: "an empty state takes VMs over",
     verb: "up",

@@ -50,8 +50,11 @@ describe("the bucket", () => {
     rmSync(file, { force: true });
     if (restic !== undefined) writeFileSync(file, `#!/bin/sh\n${restic}\n`, { mode: 0o755 });
     process.env["PATH"] = directory;
-    const wanted = { name: "lab", backupRepository, backupCredentials: '{"RESTIC_PASSWORD":"a"}' };
-    return stack.command((_, context) => requireConsentToNewCluster(context, wanted));
+    const bucket = { backupRepository, backupCredentials: { RESTIC_PASSWORD: "a" } };
+    return stack.command((_, context) => {
+      Object.assign(context.pool.config, bucket);
+      return requireConsentToNewCluster(context, { name: "lab" });
+    });
   }
 
   const having = (end: string): string => `
@@ -70,7 +73,7 @@ describe("the bucket", () => {
     ["a backup of the cluster", having(".cluster"), /a backup of an earlier one is in the bucket/],
     ["backups of PVCs", having(".lab"), /the PVCs of an earlier one is in the bucket/],
     ["another password", "exit 12", /may have backups: s3:\S+: [^]*backup setup/],
-    ["no restic to read it", undefined, /may have backups: .*\n.*Install restic/],
+    ["no restic to read it", undefined, /may have backups: .*\n.*Install it/],
   ])("with %s is refused", async (_, restic, says) => {
     await expect(check(restic)).rejects.toThrow(says);
   });
