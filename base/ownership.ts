@@ -11,7 +11,7 @@ import { RECORD_VERSION, parseRecord } from "./record";
  */
 export function makeOwnershipRecord(
   urn: string,
-  fields: Readonly<Record<string, string | number | boolean | object>>,
+  fields: Readonly<Record<string, unknown>>,
 ): string {
   const body = { version: RECORD_VERSION, urn, ...fields };
   return JSON.stringify({ ...body, digest: digestOf(body) });
@@ -22,7 +22,7 @@ const BY_SCRIPTS = ["digest", "phase", "bytes"];
 /** The record up to the phase, which its script adds: `{...,"phase":"`. */
 export function ownershipRecordPrefix(
   urn: string,
-  fields: Readonly<Record<string, string | number | boolean | object>>,
+  fields: Readonly<Record<string, unknown>>,
 ): string {
   return `${makeOwnershipRecord(urn, fields).slice(0, -1)},"phase":"`;
 }

@@ -50,7 +50,7 @@ export async function joinLink(name: string) {
 export async function rebootCutOffHost(name: string) {
   for (const host of hostsNamed([name])) {
     await cutPower(host);
-    await execute("ip", "route", "del", "unreachable", `${host.address}/32`);
+    await joinLink(name);
     await rebootHost(host, true);
   }
 }
