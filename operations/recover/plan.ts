@@ -2,11 +2,11 @@
 import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { withFingerprintColons } from "../../components/providerInputs";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { Context } from "../../provider/lifecycle/resource";
 import { readRecoveryRecord } from "../../observation/recoveryRecord";
 import type { SiteModel } from "../../site/model";
-import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY, hasBucketOnlyInTree } from "../backups/cluster/bucket";
 import {
   findBackupIdentities,
   listClusterBackupsToTry,
@@ -14,6 +14,7 @@ import {
 } from "../backups/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
 import { stackSecrets } from "../pulumi/config";
+import { hasBucketOnlyInTree } from "../../site/gitops/backups";
 import { giteaClaimInSite } from "../../site/gitops/giteaClaim";
 import { evaluateFlake } from "../stack/site";
 import type { SiteAccess } from "../stack/siteHosts";

@@ -22,8 +22,6 @@ import type { StackFlags } from "../../terminal/target";
 const SET_UP = ownCommand("backup setup --no-deploy");
 const SECRETS_REMEDY = `Export the bucket's keys and BACKUP_PASSWORD, and run: ${SET_UP}`;
 
-export { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY, hasBucketOnlyInTree };
-
 export interface BucketSite extends ResticPlace {
   model: SiteModel;
   flags: StackFlags;
