@@ -23,6 +23,8 @@ const recordSchema = z.object({
   phase: z.string().optional(),
   bytes: z.number().optional(),
   restart: z.string().optional(),
+  /** Whether the site wanted the VM to run. */
+  running: z.boolean().optional(),
   onDelete: z.string().optional(),
   /** In the claim of a host: `erase`, or `keep` after the site has removed that. */
   onDestroy: z.string().optional(),

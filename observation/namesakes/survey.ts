@@ -57,7 +57,8 @@ export function listFoundVms(
   return names.map((name) => {
     const records = all.filter(([key]) => vmOfVolume(key) === name);
     const volumes = records.map(([key, text]) => readVolume(facts, key, text));
-    const hasRun = parseRecord(facts.records.get(`vms/${name}`))?.phase === "ready";
+    const record = parseRecord(facts.records.get(`vms/${name}`));
+    const hasRun = record?.phase === "ready" && record.running !== false;
     const isLive = isVmLive(facts, name);
     return {
       name,

@@ -73,9 +73,6 @@ export function diffProviderConfig(olds: WireMap, news: WireMap): PathChanges {
     const cluster = decodeConfigValue(map["cluster"] ?? null);
     return {
       ...map,
-      // Only guards read the bucket.
-      backupRepository: "",
-      backupCredentials: "",
       ...(hosts && { hosts: JSON.stringify(hosts, compared) }),
       ...(typeof map["cluster"] === "string" && { cluster: JSON.stringify(cluster, compared) }),
     };

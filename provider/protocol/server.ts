@@ -226,7 +226,7 @@ export class ProviderServer {
     const context = this.context(message, resource, false);
     const state = properties("properties") ?? {};
     const hasProgram = this.registered.hasAny();
-    if (!hasProgram) await this.guardDestroy(context, inputs);
+    if (!hasProgram || this.isDestroy) await this.guardDestroy(context, inputs);
     await resource.remove({ ...context, hasProgram }, inputs, state);
     return new Empty();
   }

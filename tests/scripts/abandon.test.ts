@@ -72,7 +72,7 @@ test("a VM that runs stays as it is", async () => {
 test("the old disk stays beside that of the new VM", async () => {
   await stopWithBackups();
   const [old] = await findVms();
-  expect(old).toMatchObject({ name: "kc1", isKeptOff: true, volumes: [{ image: IMAGE }] });
+  expect(old).toMatchObject({ name: "kc1", isKeptOff: false, volumes: [{ image: IMAGE }] });
   await setAside();
   await expectOnlySetAside();
   stack.restore(new Map());
@@ -181,6 +181,19 @@ test("a lost image is given up only while it is missing, and the next one is its
   await stack.up(FIRST);
   expect(await identityOnHv1()).toMatchObject({ generation: 1, replacedIds: [first.vmId] });
   expect([runningOn(), await stack.preview(FIRST)]).toEqual([["hv1"], []]);
+});
+
+test("a lost state takes over a VM that the site stops, but not one that is kept off", async () => {
+  const stopped = siteWith("hv1", undefined, false);
+  const reset = snapshot("running");
+  await stack.up(stopped);
+  stack.restore(new Map());
+  await stack.up(stopped);
+  reset();
+  for (const path of ["state/autostart/kc1", "units/microvm@kc1.service"])
+    fs.rmSync(hv1.path(path));
+  stack.restore(new Map());
+  await expect(stack.up(FIRST)).rejects.toThrow(/may have replaced this kc1: a VM that is kept/);
 });
 
 test("movedFrom does not start a namesake of a VM whose host is forgotten", async () => {

@@ -55,12 +55,28 @@ export function chooseVmIdentity(
     // Disks of an earlier release may be the successors of others, but never of an identity.
     if (found !== undefined)
       return makeVmIdentity(others.length > 0 ? [undefined] : [], drawVmId());
-    const known = [...others.map(({ identity }) => identity), ...(former ? [former] : [])];
+    const inBucket = await readMarksAfterDestroy(context, vm, marks);
+    const known = [...others, ...inBucket].map(({ identity }) => identity);
+    if (former !== undefined) known.push(former);
     const mayReplace = hasLostHost || hasRecoveryRecord(facts, context.urn);
     return makeVmIdentity(known.length === 0 && mayReplace ? [undefined] : known, drawVmId());
   };
   const made = getOrCreate(madeInRun, context.pool, () => new Map<string, Promise<VmIdentity>>());
   return getOrCreate(made, `${vm.host}/${vm.name}`, make);
+}
+
+/**
+ * A destroy removes the marks from the hosts, but not from the bucket. New disks must outrank them.
+ * The guard of a new cluster refuses a bucket that does not answer, so a further VM need not.
+ */
+async function readMarksAfterDestroy(
+  context: Context,
+  vm: VmOnHost,
+  onHosts: readonly VmMark[],
+): Promise<VmMark[]> {
+  if (onHosts.length > 0 || process.env[RECOVERY_ENV]) return [];
+  const marks = await readVmMarksInBucket(context, vm).catch(() => []);
+  return marks.filter((mark) => mark.vm === vm.name);
 }
 
 /** What the hosts that answer know of the VMs of this name. */
@@ -124,7 +140,8 @@ export async function refuseAbandonedVm(
   }).find(({ host }) => host === vm.host);
   if (judged === undefined || ["own", "assumed"].includes(judged.verdict)) return;
   // The first `up` of this release gives such a VM its identity.
-  if (isInUse && judged.reason === "no identity") return;
+  const hasLiveNamesake = traces.found.some(({ host, isLive }) => host !== vm.host && isLive);
+  if (isInUse && judged.reason === "no identity" && !hasLiveNamesake) return;
   const has = judged.verdict === "abandoned" ? "has" : "may have";
   throw new ProviderError(
     "data-loss",
@@ -137,7 +154,9 @@ export async function refuseAbandonedVm(
 async function readVmMarksInBucket(context: Context, { host, name }: VmOnHost): Promise<VmMark[]> {
   const snapshots = await listEarlierBackups(context, CLUSTER_REPOSITORY_END, {
     what: `${host}: only the bucket can tell whether the site has replaced this ${name}`,
-    without: `To go on without the bucket: ${ownCommand("recover --skip-unreadable")}`,
+    without:
+      "If a host is only off, set maintenance: true for it. If you know that this is the right " +
+      `${name}: ${ownCommand(`recover --keep ${name} --skip-unreadable`)}`,
   });
   return snapshots.flatMap(({ tags }) => parseVmMarks(tags?.join() ?? ""));
 }

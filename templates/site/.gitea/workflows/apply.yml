@@ -1,4 +1,4 @@
-# pulumi-microvm: apply, revision 1. The command renew-workflows reads this line.
+# pulumi-microvm: apply, revision 2. The command renew-workflows reads this line.
 #
 # Applies what was merged, if the plan is still the one that was reviewed on the pull request.
 #
@@ -53,7 +53,7 @@ jobs:
       - uses: https://github.com/azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops nixpkgs#restic
       - run: npm ci
       # Gitea up to 1.25 ignores `concurrency`. Name all workflows that change this stack.
       - run: exec node_modules/.bin/pulumi-microvm queue apply.yml destroy.yml

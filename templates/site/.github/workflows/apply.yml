@@ -1,4 +1,4 @@
-# pulumi-microvm: apply, revision 1. The command renew-workflows reads this line.
+# pulumi-microvm: apply, revision 2. The command renew-workflows reads this line.
 #
 # Applies what was merged, if the plan is still the one that was reviewed on the pull request.
 #
@@ -52,7 +52,7 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops nixpkgs#restic
       - run: npm ci
       # A cancellation signals only the shell of the step, and npx would not pass that on.
       - run: exec node_modules/.bin/pulumi-microvm --stack "$STACK" apply --recover-lock

@@ -1,4 +1,4 @@
-# pulumi-microvm: copy, revision 1. The command renew-workflows reads this line.
+# pulumi-microvm: copy, revision 2. The command renew-workflows reads this line.
 #
 # Gives a pull request with the label `cluster` its own cluster, tests it, and removes it. To switch
 # this on, set the variable COPIES_STACK of the repository to the name of a site with `copies`.
@@ -62,7 +62,7 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops nixpkgs#restic
       # Evaluations of earlier runs. `apply` does not use them.
       - uses: actions/cache@v5
         with:

@@ -1,4 +1,4 @@
-# pulumi-microvm: drift, revision 1. The command renew-workflows reads this line.
+# pulumi-microvm: drift, revision 2. The command renew-workflows reads this line.
 #
 # Looks for drift at night. One issue says what drifted; it is closed when the drift is gone.
 # The job is skipped until you set the variable PULUMI_BACKEND_URL of the repository.
@@ -47,7 +47,7 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops nixpkgs#restic
       # Evaluations of earlier runs. `apply` does not use them.
       - uses: actions/cache@v5
         with:

@@ -1,4 +1,4 @@
-# pulumi-microvm: preview, revision 1. The command renew-workflows reads this line.
+# pulumi-microvm: preview, revision 2. The command renew-workflows reads this line.
 #
 # Previews each pull request, and keeps one comment on it up to date.
 #
@@ -51,7 +51,7 @@ jobs:
       - uses: azure/setup-helm@v5
         with:
           version: v4.2.4
-      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops
+      - run: nix profile install --inputs-from . nixpkgs#kubectl nixpkgs#sops nixpkgs#restic
       # Evaluations of earlier runs. `apply` does not use them.
       - uses: actions/cache@v5
         with:

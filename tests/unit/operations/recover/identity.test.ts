@@ -233,7 +233,8 @@ test("the marks of a recovery hold without the owner's word and the state", () =
   const [marks, { identity }] = [marksAfter(keeps), plan(keeps).kept[0]];
   expect(verdicts({ marks, backups: MARKED, vm: { identity } })).toEqual(["assumed", "assumed"]);
   expect(verdicts({ marks, vm: { identity: SECOND } })).toEqual(["abandoned", "abandoned"]);
-  for (const one of [{ state: ["hv2", SECOND] }, { choices: { abandon: NAMES } }] as Case[]) {
+  const abandoning: Case[] = [{ state: ["hv2", SECOND] }, { choices: { abandon: NAMES } }];
+  for (const one of abandoning) {
     expect(verdicts({ marks: marksAfter(one) })).toEqual(["abandoned", "abandoned"]);
   }
   expect(marksAfter({ state: ["hv1", FIRST] })).toEqual([]);
