@@ -116,6 +116,11 @@ async function markSuccessor() {
   return successor;
 }
 
+/** As after the loss of the state, and the consent to take the hosts over. */
+function forgetVm() {
+  stack.restore(new Map([...stack.state].filter(([key]) => key.startsWith("Hypervisor"))));
+}
+
 function removeIdentity() {
   const none = { vmId: undefined, generation: undefined, replacedIds: undefined, since: undefined };
   const record = hv1.movedBack(fs.readFileSync(hv1.path(RECORD), "utf8"));
@@ -138,7 +143,7 @@ test.each([
   await stack.up(siteWith("hv1", undefined, false));
   const successor = await markSuccessor();
   if (isEarlier) removeIdentity();
-  if (isLost) stack.restore(new Map());
+  if (isLost) forgetVm();
   const refusal = /the site has replaced this kc1: a recovery has recorded[^]*recover/;
   await expect(stack.refresh().then(() => stack.dryRun(FIRST))).rejects.toThrow(refusal);
   await expect(stack.up(FIRST)).rejects.toThrow(refusal);
@@ -187,12 +192,12 @@ test("a lost state takes over a VM that the site stops, but not one that is kept
   const stopped = siteWith("hv1", undefined, false);
   const reset = snapshot("running");
   await stack.up(stopped);
-  stack.restore(new Map());
+  forgetVm();
   await stack.up(stopped);
   reset();
   for (const path of ["state/autostart/kc1", "units/microvm@kc1.service"])
     fs.rmSync(hv1.path(path));
-  stack.restore(new Map());
+  forgetVm();
   await expect(stack.up(FIRST)).rejects.toThrow(/may have replaced this kc1: a VM that is kept/);
 });
 

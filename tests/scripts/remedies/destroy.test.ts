@@ -14,7 +14,6 @@ import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
 import { StackHosts } from "../../../operations/stack/stackHosts";
 import { observeStack } from "../../../operations/status/observe";
 import { statusOf } from "../../unit/operations/status/statusOf";
-import { purgeArguments } from "../../rescueCommands";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
@@ -317,8 +316,8 @@ describe("the disk of an abandoned VM", () => {
       (await observeStack(currentState(), flags, new AbortController().signal)) ?? {},
     );
     expect(text).toMatch(/var.img.trash-20270101T000000[^]*only\s+copy[^]*returned-host.md/);
-    const ofPage = purgeArguments({ host: "hv1", vm: "kc1", setAsideAt: "20270101T000000" });
-    const command = ["purge", ...ofPage.names, ...ofPage.flags].join(" ");
+    const image = "kc1.var-20270101T000000";
+    const command = `purge ${image} --host hv1`;
     expect(text).toContain(command);
 
     await expect(runPurge(["kc1"])).rejects.toMatchObject({
@@ -327,7 +326,7 @@ describe("the disk of an abandoned VM", () => {
     });
 
     beforeAnswer(() => expect(printed).toMatch(WARNING));
-    await purgeCommand(terminal, ofPage.names, { ...flags, host: "hv1" });
+    await purgeCommand(terminal, [image], { ...flags, host: "hv1" });
     expect([has(SET_ASIDE), has(`state/trash/${NAME}.json`)]).toEqual([false, false]);
     expectData();
     await operator.expectEmptyPreview({});

@@ -58,7 +58,7 @@ const oldDestroy = (): string =>
 
 test("a change of a workflow needs a higher revision and a patch, and then its hash here", () => {
   const paths = globSync("templates/site/.git*/workflows/*", { cwd: checkout }).sort();
-  expect(sha256(paths.map((path) => read(path)).join("")).slice(0, 12)).toBe("1ba2ab399776");
+  expect(sha256(paths.map((path) => read(path)).join("")).slice(0, 12)).toBe("5886d3dfdf30");
 });
 
 test("a workflow is renewed with its stack and runner", async () => {
