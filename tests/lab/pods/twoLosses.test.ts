@@ -141,7 +141,9 @@ soakDescribe("two losses", () => {
     await expectPlainUpRefused("hv1", /recover/);
     await ok(pulumi("stack", "export", "--file", `${firstState}.new`, STACK));
     await ok(pulumi("stack", "import", "--file", firstState, STACK));
+    await site.set({ "hypervisors.hv2.forget": true });
     await expectPlainUpRefused("hv1", REPLACED);
+    await moveAllTo("hv1", "hv2");
     await ok(pulumi("stack", "import", "--file", `${firstState}.new`, STACK));
     rmSync(`${firstState}.new`);
     const text = await resultOf(...RECOVER);
