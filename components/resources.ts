@@ -33,7 +33,7 @@ export class Provider extends pulumi.ProviderResource {
       cluster: args.cluster,
       helm: args.helm,
       backupRepository: args.backupRepository,
-      backupCredentials: args.backupCredentials,
+      backupCredentials: args.backupCredentials && pulumi.secret(args.backupCredentials),
     };
     super("microvm", name, config, opts);
   }

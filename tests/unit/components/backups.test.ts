@@ -24,7 +24,7 @@ afterAll(() => configure());
 
 async function inputsOf(site: SiteModel, type: string) {
   const { requests } = await registerSite(site);
-  const find = (name: string) => requests.find((one) => one.getType() === `microvm:index:${name}`);
+  const find = (name: string) => requests.find((one) => one.getType().endsWith(`:${name}`));
   // The program must have ended before the test does.
   await until(() => find(site.copy ? "Backups" : "SiteBackup") !== undefined);
   return propertiesOf(find(type)?.getObject()?.toJavaScript());
@@ -63,8 +63,8 @@ test.each([
   expect(Object.values(inputs)).not.toContain("hunter2");
 });
 
-test("GUARD: the cluster learns where the backups of an earlier one are", async () => {
-  const inputs = await inputsOf(model, "K0sCluster");
+test("GUARD: the provider learns where the backups of an earlier cluster are", async () => {
+  const inputs = await inputsOf(model, "providers:microvm");
   expect(inputs["backupRepository"]).toBe("s3:https://s3.example.org/b/pulumi-microvm.lab");
   expect(inputs["backupCredentials"]).toMatchObject({
     value: expect.stringContaining('"RESTIC_PASSWORD":"hunter2"'),

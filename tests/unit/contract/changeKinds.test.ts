@@ -131,9 +131,11 @@ describe("drift", () => {
     ],
     Volume: [
       volumeResource.mirrored,
-      volumeResource.drift(
-        volumeResource.inputs.parse(values.volume),
-        volumeResource.outputs.parse({ sizeMiB: 1, status: "x", ownership: foreign, content: "x" }),
+      [foreign, "owned"].flatMap((ownership) =>
+        volumeResource.drift(
+          volumeResource.inputs.parse(values.volume),
+          volumeResource.outputs.parse({ sizeMiB: 1, status: "x", ownership, content: "x" }),
+        ),
       ),
     ],
     NixClosure: [

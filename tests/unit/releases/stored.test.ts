@@ -37,7 +37,7 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
     expect(new Set(ours.map(({ type }) => type))).toEqual(new Set(types));
   });
 
-  test.each(ours)("the state of $type $id is read, and causes no change", (recorded) => {
+  test.each(ours)("the state of $type $id is read, and at most gets an ID", (recorded) => {
     // The certificate in the kubeconfig lasts a year.
     jest.spyOn(Date, "now").mockReturnValue(Date.parse(recorded.modified));
     const resource = RESOURCES_BY_TOKEN.get(recorded.type);
@@ -46,7 +46,9 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
     expect(resource.outputs.safeParse(outputs).error).toBeUndefined();
     const checked = resource.check(inputs, inputs);
     expect(checked.faults).toEqual([]);
-    expect([...resource.diff(outputs, inputs, checked.inputs, []).keys()]).toEqual([]);
+    const lacksId = recorded.type.endsWith(":Volume") && outputs["identity"] === undefined;
+    const changes = resource.diff(outputs, inputs, checked.inputs, []);
+    expect([...changes.keys()]).toEqual(lacksId ? ["identity"] : []);
   });
 
   test("the configuration of its provider is valid", () => {

@@ -115,7 +115,8 @@ describe("the recorded state of the first version", () => {
     );
     const { inputs: news, faults } = resource.check(toPropertyMap(program), old);
     expect(faults).toEqual([]);
-    expect([...resource.diff(toPropertyMap(recorded.outputs), old, news, []).keys()]).toEqual([]);
+    const changes = resource.diff(toPropertyMap(recorded.outputs), old, news, []);
+    expect([...changes.keys()]).toEqual(type === "Volume" ? ["identity"] : []);
     const parser = new RecordedInputsParser(type, resource.inputs);
     expect(parser.parse(URN, old)).toMatchObject({ host: "hv1" });
   });

@@ -58,7 +58,7 @@ test("objects have their properties, also one that contains itself", () => {
   });
 });
 
-test("the private key is secret, in the provider and in the configuration", () => {
+test("the keys are secret, in the provider and in the configuration", () => {
   const { provider, config } = z
     .object({
       provider: z.object({ inputProperties: z.record(z.string(), z.looseObject({})) }),
@@ -67,8 +67,8 @@ test("the private key is secret, in the provider and in the configuration", () =
     .parse(JSON.parse(text));
   const secrets = (all: Record<string, Record<string, unknown>>) =>
     Object.keys(all).filter((name) => all[name]?.["secret"] === true);
-  expect(secrets(provider.inputProperties)).toEqual(["privateKey"]);
-  expect(secrets(config.variables)).toEqual(["privateKey"]);
+  expect(secrets(provider.inputProperties)).toEqual(["privateKey", "backupCredentials"]);
+  expect(secrets(config.variables)).toEqual(["privateKey", "backupCredentials"]);
 });
 
 test.each([
