@@ -61,11 +61,12 @@ export function isSuccessorOf(later: VmIdentity, other: VmIdentity | undefined):
 /** The identity that replaces these. Undefined stands for a predecessor whose ID is not known. */
 export function makeVmIdentity(
   predecessors: readonly (VmIdentity | undefined)[],
-  own: Pick<VmIdentity, "vmId" | "since" | "isKept">,
+  { vmId, ...own }: Pick<VmIdentity, "vmId" | "since" | "isKept">,
 ): VmIdentity {
   const ids = predecessors.flatMap((one) => (one ? [one.vmId, ...one.replacedIds] : ANY_FIRST_VM));
   const generation = Math.max(0, ...predecessors.map((one) => (one?.generation ?? 0) + 1));
-  return { ...own, generation, replacedIds: [...new Set(ids)].sort() };
+  // In the order of the schema, so that a record that is read and written again stays the same.
+  return { vmId, generation, replacedIds: [...new Set(ids)].sort(), ...own };
 }
 
 /** The volumes of one VM differ only while its identity is being written. */

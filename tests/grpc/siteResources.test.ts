@@ -15,7 +15,7 @@ let provider: ProviderProcess;
 
 const inSite = (type: string): string =>
   `urn:pulumi:s::p::pulumi-microvm:components:Site$c:c:C$microvm:index:${type}::x`;
-const state = { ...volume, status: "ready", ownership: "owned" };
+const state = { ...volume, status: "ready", ownership: "owned", identity: "0/ab/0/" };
 
 beforeEach(async () => {
   host = await startScriptedHost(operator.publicKey);
