@@ -43,6 +43,8 @@ const WIDENED: Record<string, string[]> = {
     ...["SiteDefinition", "VmDefinition", "VolumeDefinition", "ProfileDefinition"],
     // `backup.recipients` is optional with a bucket.
     "ClusterDefinition",
+    // Its internal constructor takes the VMs, whose volumes have the further output `identity`.
+    "Cluster",
   ],
 };
 
