@@ -17,6 +17,7 @@ import {
   lab,
   ok,
   on,
+  prepareStack,
   program,
   pulumi,
   resultOf,
@@ -170,6 +171,7 @@ soakDescribe("two losses", () => {
       text: expect.stringMatching(/a\s+later\s+generation/),
     });
     await keepOldVmsOff("hv2", refused.text);
+    await prepareStack();
     expect(await failing(program("up", "--yes", "--take-over"))).toMatch(REPLACED);
     await expectPlainUpRefused("hv2", REPLACED);
     expect(await resultOf(...RECOVER)).toMatch(/kc1, kw1, kw2 +new on hv2[^]*is recovered/);
