@@ -49,7 +49,7 @@ export const toVmMark = (vm: string, identity: VmIdentity): VmMark => ({
   identity,
 });
 
-/** Whether `later` was made in place of the other VM. Disks of earlier releases have no identity. */
+/** Whether `later` was made in place of the other VM. Disks of earlier releases have no ID. */
 export function isSuccessorOf(later: VmIdentity, other: VmIdentity | undefined): boolean {
   if (other === undefined) return later.generation > 0;
   if (later.generation <= other.generation) return false;

@@ -164,7 +164,7 @@ function listMarksWithoutIdentity(vm: FoundVm, { marks }: VmEvidence): KnownVmMa
   return marks.filter((mark) => mark.vm === vm.name && mark.identity === undefined);
 }
 
-/** Whether the state has these disks on this host, or at least a VM of that name on this machine. */
+/** Whether the state has these disks on this host, or at least their name on this machine. */
 function isVmInState(vm: FoundVm, { recorded }: VmEvidence): boolean {
   const known = recorded?.[vm.name];
   if (known?.hosts.includes(vm.host) !== true) return false;

@@ -172,7 +172,7 @@ test.each([
   },
 );
 
-test("a lost image is given up only while it is missing, and the next one is its successor", async () => {
+test("an image is given up only while it is missing, and gets a successor", async () => {
   await stack.up(siteWith("hv1", undefined, false));
   const first = await identityOnHv1();
   const giveUp = () =>

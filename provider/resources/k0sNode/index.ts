@@ -171,8 +171,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
   async refuse(context, wanted, state, recorded, before) {
     if (recorded === undefined && areAllStopped(context))
       throw apiStoppedError(context, wanted.name);
-    const mayStart = wanted.vm !== undefined && wanted.vm.running !== false;
-    if (mayStart) await refuseAbandonedVm(context, wanted, { isInState: true });
+    if (wanted.vm?.running) await refuseAbandonedVm(context, wanted, { isInState: true });
     await refuseMemberChange(context, wanted, before);
     await refuseCutOffClaims(context, wanted, before);
     if (isApiStopped(context)) {

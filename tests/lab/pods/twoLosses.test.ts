@@ -1,8 +1,8 @@
 /**
  * A site of two hosts loses one, gets it back, and loses the other: first with the state, and then
  * the other way round without it. No host is installed again, each boots normally, and the clock of
- * hv2 is a year behind. Plain Pulumi is tried wherever it could revive an old VM. The tests build on
- * each other.
+ * hv2 is a year behind. Plain Pulumi is tried wherever it could revive an old VM. The tests build
+ * on each other.
  */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -74,7 +74,8 @@ const APP = [
   },
 ];
 
-const MARKS = `/var/lib/pulumi-microvm/recovery.${sha256(`urn:pulumi:${STACK_NAME}::pulumi-microvm::`)}.vms`;
+const STACK_DIGEST = sha256(`urn:pulumi:${STACK_NAME}::pulumi-microvm::`);
+const MARKS = `/var/lib/pulumi-microvm/recovery.${STACK_DIGEST}.vms`;
 
 const GUARDS: Guard[] = [
   {

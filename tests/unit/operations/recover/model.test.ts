@@ -52,9 +52,9 @@ const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
 /** Of two namesakes, the one with the later files wins, by the clocks of their hosts. */
 const comparesTimes: Decisions["survey"] = (reading, choices) => {
   const survey = leaveOutAbandonedVms(reading, choices);
-  const all = survey.judged as (JudgedVm & { born: number })[];
+  const all: (JudgedVm & { born?: number })[] = survey.judged;
   const isOlder = (vm: (typeof all)[number]) =>
-    all.some(({ name, born }) => name === vm.name && born > vm.born);
+    all.some(({ name, born }) => name === vm.name && (born ?? 0) > (vm.born ?? 0));
   return {
     ...survey,
     judged: all.map((vm) => (isOlder(vm) ? { ...vm, verdict: "abandoned" } : vm)),

@@ -124,7 +124,10 @@ export class Recovery {
     if (this.isAsked && !world.hasEarlierRelease) report.counts.asked++;
     if (listAbandonedInTheWay(plan.survey).length > 0) report.counts.setAside++;
 
-    if (this.isKilledBetweenMarks(plan)) return this.repeat();
+    if (this.isKilledBetweenMarks(plan)) {
+      this.repeat();
+      return;
+    }
     const began = world.now;
     const cluster = this.replaceMachines(plan, backup);
     this.recoverClaims(plan, cluster, began);
@@ -145,7 +148,7 @@ export class Recovery {
     const { marks, kept } = planVmMarks(survey, losses, world.drawVmId);
     const written = reached(kept);
     for (const { name, identity } of written) {
-      const vm = listVms(view.places[name as VmName]).find((one) => one.name === name);
+      const vm = view.places[namedVms(name)[0]].vms[namedVms(name)[0]];
       Object.assign(vm ?? {}, { identity, born: world.births.get(identity.vmId) });
     }
     for (const host of written.length < kept.length ? [] : reached(world.openHosts)) {
@@ -371,7 +374,7 @@ export class Recovery {
     if (!this.world.hasEarlierRelease) this.world.cluster.backups = "agent";
   }
 
-  /** As in operations/recover/vmSteps.ts. An interruption can leave out any host, and the cluster. */
+  /** As in operations/recover/vmSteps.ts. A kill can leave out any host, and the cluster. */
   private markReplacedVms(isInterrupted: boolean) {
     const { cluster, openHosts, vms } = this.world;
     const marks = [

@@ -189,9 +189,9 @@ export class World {
   /** As `chooseVmIdentity` of the provider. All VMs but the first three are made by a recovery. */
   private identify(vm: Vm, isNew: boolean) {
     if (this.hasEarlierRelease || vm.identity !== undefined) return;
-    const others = this.openHosts.flatMap(({ marks, vms }) => [
-      ...parseVmMarks(marks).filter((mark) => mark.vm === vm.name),
-      ...Object.values(vms).filter((one) => one?.name === vm.name && one !== vm),
+    const others = this.openHosts.flatMap((host) => [
+      ...parseVmMarks(host.marks).filter((mark) => mark.vm === vm.name),
+      ...listVms(host).filter((one) => one.name === vm.name && one !== vm),
     ]);
     const known = others.map(({ identity }) => (isNew ? identity : undefined));
     const isBlind = isNew && known.length === 0 && this.states.length > 0;
