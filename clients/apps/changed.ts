@@ -6,6 +6,7 @@ import { fluxTroubles } from "../flux/health";
 import type { Trouble } from "../flux/health";
 import { readFlux } from "../flux/view";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
+import { withName } from "./narrowed";
 import { readSubstitutionMask } from "./secretValues";
 import type { UnreadyWorkload } from "./unready";
 
@@ -30,10 +31,10 @@ export const isOfChangedApp = (changed: ChangedObjects, { metadata }: KubeObject
  * Lists what Flux has not applied yet of the changed apps. Read the workloads only afterwards, or
  * their old versions could count as ready.
  */
-export async function findUnappliedChanges(
+export async function listUnappliedChanges(
   objects: ObjectApi,
   changed: ChangedObjects,
-): Promise<UnreadyWorkload[]> {
+): Promise<Trouble[]> {
   if (changed !== "unknown" && changed.length === 0) return [];
   // The Kustomizations of all apps usually share one namespace.
   const isAwaited = ({ title }: Trouble): boolean =>
@@ -44,9 +45,28 @@ export async function findUnappliedChanges(
   // Each kind is read after the kind that applies it.
   const kustomizations = await readFlux(objects, ["GitRepository", "Kustomization"]);
   const releases = await readFlux(objects, ["HelmRelease"]);
-  const troubles = [...fluxTroubles(kustomizations), ...fluxTroubles(releases)].filter(
+  return [...fluxTroubles(kustomizations), ...fluxTroubles(releases)].filter(
     (trouble) => trouble.state !== "parked" && isAwaited(trouble),
   );
+}
+
+/** Reads only this one of them again, and the sources that tell what it must apply. */
+export async function isStillUnapplied(objects: ObjectApi, { title }: Trouble): Promise<boolean> {
+  const itself = withName(objects, namespaceIn(title), title.slice(title.indexOf("/") + 1));
+  const views = await Promise.all(
+    title.startsWith("HelmRelease ")
+      ? [readFlux(itself, ["HelmRelease"])]
+      : [readFlux(objects, ["GitRepository"]), readFlux(itself, ["Kustomization"])],
+  );
+  const troubles = fluxTroubles(new Map(views.flatMap((view) => [...view])));
+  return troubles.some((one) => one.title === title && one.state !== "parked");
+}
+
+/** Puts them into words, and hides secret values. */
+export async function explainUnappliedChanges(
+  objects: ObjectApi,
+  troubles: readonly Trouble[],
+): Promise<UnreadyWorkload[]> {
   if (troubles.length === 0) return [];
   const titles = troubles.map(({ title }) => title);
   const mask = await readSubstitutionMask(objects, titles);

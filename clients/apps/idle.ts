@@ -3,6 +3,7 @@ import { z } from "zod";
 import { replicaCount } from "../helm/inventory";
 import type { ObjectApi } from "../kube/objectClient";
 import { selects } from "../kube/objects";
+import { inNamespace } from "./narrowed";
 import { listAllWorkloads } from "./unready";
 
 const labels = z.record(z.string(), z.string());
@@ -14,12 +15,13 @@ export async function findIdleServices(
   objects: ObjectApi,
   services: readonly string[],
 ): Promise<string[]> {
-  if (services.length === 0) return [];
-  const workloads = await listAllWorkloads(objects);
   const idle: string[] = [];
   for (const label of services) {
     const [namespace = "", name = ""] = label.split(/[/ ]/);
-    const service = await objects.get(`/api/v1/namespaces/${namespace}/services/${name}`);
+    const [service, workloads] = await Promise.all([
+      objects.get(`/api/v1/namespaces/${namespace}/services/${name}`),
+      listAllWorkloads(inNamespace(objects, namespace)),
+    ]);
     const matchLabels = selecting.safeParse(service?.spec).data?.selector;
     if (matchLabels === undefined) continue;
     const behind = workloads.filter(({ metadata, spec }) => {

@@ -1,7 +1,7 @@
 /** Waits for the apps after a command, and reports what differs from before. */
 import { isUnanswered } from "../../base/errors";
-import { pollUntilSettled, retry } from "../../base/wait";
-import { findUnappliedChanges } from "../../clients/apps/changed";
+import { retry } from "../../base/wait";
+import { explainUnappliedChanges } from "../../clients/apps/changed";
 import { readSubstitutionMask } from "../../clients/apps/secretValues";
 import { describeUnreadyWorkload, explainUnreadyApps } from "../../clients/apps/unready";
 import type { UnreadyWorkload } from "../../clients/apps/unready";
@@ -9,29 +9,15 @@ import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { asFault, asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
-import { compareApps, compareClaims, findEmptyStarts } from "./compare";
-import type { JudgedApp, PlannedEffects } from "./compare";
-import { takeSnapshot } from "./snapshot";
+import { compareClaims, findEmptyStarts } from "./compare";
+import type { PlannedEffects } from "./compare";
 import type { ClusterSnapshot } from "./snapshot";
+import { awaitApps } from "./watch";
+import type { AppWait } from "./watch";
 
-/** Flux looks at a dependency every 30 seconds. */
-export const AWAITED_SECONDS = 90;
-/** A required app that misses this limit changes the exit code, so it gets longer. */
-const REQUIRED_SECONDS = 300;
-/** Most commands end with this wait, which is often over within a second. */
-const READY_PAUSE_MS = 500;
 const ERROR_PAUSE_MS = 2_000;
 /** Of a read that fails, also when there is nothing to wait for. */
 const MIN_ATTEMPTS = 3;
-
-export interface AppWait {
-  /** Makes a client with a new time limit. */
-  api: () => ObjectApi;
-  signal: AbortSignal;
-  /** When the wait began. Undefined: look once, and wait for nothing. */
-  since: number | undefined;
-  onWaiting: (app: string) => void;
-}
 
 export interface ComparedCluster {
   /** What is worse than before. */
@@ -44,35 +30,17 @@ export interface ComparedCluster {
   namespaces: string[];
 }
 
-/** Looks until the apps are ready or their time is over. Rejects if the cluster is not read. */
+/** Rejects if the cluster is not read. */
 export async function awaitAndCompare(
-  { api, signal, since = -Infinity, onWaiting }: AppWait,
+  wait: AppWait,
   before: ClusterSnapshot | undefined,
   planned: PlannedEffects,
 ): Promise<ComparedCluster> {
-  const look = async () => {
-    const unapplied = await findUnappliedChanges(api(), planned.changed ?? []);
-    const after = await takeSnapshot(api());
-    return { unapplied, after, apps: compareApps(before, after, planned) };
-  };
-  const hasTime = (seconds: number): boolean => Date.now() < since + seconds * 1000;
-  const isAwaited = ({ duty }: JudgedApp): boolean =>
-    duty === "required"
-      ? hasTime(REQUIRED_SECONDS)
-      : duty === "awaited" && hasTime(AWAITED_SECONDS);
-
-  const { unapplied, after, apps } = await pollUntilSettled(
-    { deadline: Infinity, signal, pauseMs: READY_PAUSE_MS },
-    look,
-    (seen) => {
-      const count = seen.apps.filter(isAwaited).length;
-      // The titles can contain secret values, and are not masked yet.
-      onWaiting(count > 1 ? `${count} apps` : "the apps");
-      return count === 0 && (seen.unapplied.length === 0 || !hasTime(AWAITED_SECONDS));
-    },
-  );
+  const { api, signal } = wait;
+  const { unapplied: changes, after, apps } = await awaitApps(wait, before, planned);
   signal.throwIfAborted();
 
+  const unapplied = await explainUnappliedChanges(api(), changes);
   const unready = await explainUnreadyApps(api(), apps);
   const isRequired = (_: UnreadyWorkload, index: number): boolean =>
     apps[index]?.duty === "required";

@@ -9,11 +9,12 @@ import { giteaClaimInState } from "../stack/giteaClaim";
 import { asFault, asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { awaitServiceAddresses } from "./addresses";
-import { AWAITED_SECONDS, awaitAndCompare, repeatAfterErrors } from "./apps";
+import { awaitAndCompare, repeatAfterErrors } from "./apps";
 import { hasRunningCluster } from "./baseline";
 import type { Baseline, OpenSite } from "./baseline";
 import type { PlannedEffects } from "./compare";
 import { EMPTY_SNAPSHOT } from "./snapshot";
+import { AWAITED_SECONDS } from "./watch";
 import { describeAppAccess } from "./web";
 import type { WebCommands } from "./web";
 
@@ -51,7 +52,7 @@ export const looksAtApps = (site: OpenSite, check: AppCheck): boolean =>
 export async function inspectApps(site: OpenSite, ending: AppCheck): Promise<Inspection> {
   const { before } = ending;
   if (!looksAtApps(site, ending)) return EMPTY_INSPECTION;
-  const reading = await takeReading("the apps and PVCs", awaitApps(site, ending));
+  const reading = await takeReading("the apps and PVCs", lookAtApps(site, ending));
   const found = reading.isRead ? reading.value : EMPTY_INSPECTION;
   const unread = [before === "unchanged" ? [] : before.snapshot, reading]
     .flat()
@@ -62,7 +63,7 @@ export async function inspectApps(site: OpenSite, ending: AppCheck): Promise<Ins
     : { ...found, regressions: [...found.regressions, ...unread] };
 }
 
-function awaitApps(
+function lookAtApps(
   { terminal, hosts, state }: OpenSite,
   { before, planned = {}, web = {}, hasWaited = false }: AppCheck,
 ): Promise<Inspection> {

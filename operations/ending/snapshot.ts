@@ -1,4 +1,6 @@
 /** Reads the apps and the PVCs of a cluster, so that a command can compare before and after. */
+import { z } from "zod";
+import { inNamespace, withName, withSelectors } from "../../clients/apps/narrowed";
 import {
   groupByOtherOwner,
   isAppPod,
@@ -60,6 +62,27 @@ export const startSnapshotReads = (objects: ObjectApi) =>
     listVolumeClaims(objects),
     listPersistentVolumes(objects),
   ] as const;
+
+const withLabels = z.object({
+  selector: z.object({ matchLabels: z.record(z.string(), z.string()) }),
+});
+
+/** Has only this workload and its pods. For the pod of another owner, it has the namespace. */
+export async function takeSnapshotOfApp(
+  objects: ObjectApi,
+  { metadata: { namespace, name }, spec }: KubeObject,
+): Promise<ClusterSnapshot> {
+  const labels = withLabels.safeParse(spec).data?.selector.matchLabels;
+  const labelSelector = Object.entries(labels ?? {})
+    .map(([key, value]) => `${key}=${value}`)
+    .join(",");
+  const nearby = inNamespace(objects, namespace);
+  const [workloads, pods] = await Promise.all([
+    listAllWorkloads(labels ? withName(objects, namespace, name) : nearby),
+    listAllPods(labels ? withSelectors(nearby, { labelSelector }) : nearby),
+  ]);
+  return buildSnapshot([workloads, pods, [], []]);
+}
 
 type Lists = [KubeObject[], KubeObject[], KubePvc[], PersistentVolume[]];
 

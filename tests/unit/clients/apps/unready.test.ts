@@ -1,5 +1,9 @@
 /** Which workloads are not ready and why, in the whole cluster and among the apps of a commit. */
-import { findUnappliedChanges, isOfChangedApp } from "../../../../clients/apps/changed";
+import {
+  explainUnappliedChanges,
+  isOfChangedApp,
+  listUnappliedChanges,
+} from "../../../../clients/apps/changed";
 import type { ChangedObjects } from "../../../../clients/apps/changed";
 import { findIdleServices } from "../../../../clients/apps/idle";
 import {
@@ -17,7 +21,8 @@ import { DEPLOYMENTS, PODS, READY, clusterWith, pod, workload } from "./objects"
 
 /** What the ending of a command waits for after these changes. */
 async function findWaitingApps(objects: ObjectApi, changed: ChangedObjects) {
-  const unapplied = await findUnappliedChanges(objects, changed);
+  const troubles = await listUnappliedChanges(objects, changed);
+  const unapplied = await explainUnappliedChanges(objects, troubles);
   const unready = selectUnreadyApps(await listAllWorkloads(objects), await listAllPods(objects));
   const own = unready.filter(({ object }) => isOfChangedApp(changed, object));
   return [...unapplied, ...(await explainUnreadyApps(objects, own))];
