@@ -18,6 +18,7 @@ import type { ClusterSnapshot } from "./snapshot";
 
 /** The command may be the repair of an API that hangs, so it must not wait long for it. */
 const BASELINE_SECONDS = 20;
+const SMALL_READ_SECONDS = 10;
 const PART = "the apps and PVCs before the change";
 
 /** The connections of a command, and what it knows of the stack. */
@@ -30,7 +31,7 @@ export interface OpenSite {
 
 export interface Baseline {
   snapshot: Reading<ClusterSnapshot>;
-  /** The API has answered no request at all. */
+  /** The API has answered no request at all, not even a small one. */
   wasApiDown: boolean;
 }
 
@@ -59,8 +60,17 @@ export async function takeBaseline(site: OpenSite): Promise<Baseline> {
       Promise.allSettled(reads),
     ]),
   );
+  const wasApiDown =
+    results.every(({ status }) => status === "rejected") && !(await answersSmallRead(site));
   hosts.signal.throwIfAborted();
-  return { snapshot, wasApiDown: results.every(({ status }) => status === "rejected") };
+  return { snapshot, wasApiDown };
+}
+
+/** Over a slow link, each list can miss its time limit although the API works. */
+async function answersSmallRead({ terminal, hosts, state }: OpenSite): Promise<boolean> {
+  const limits = within(hosts.context(state.prefix), SMALL_READ_SECONDS);
+  const read = hosts.pool.cluster().objects(limits).get("/api/v1/namespaces/default");
+  return (await terminal.during("asking the API", () => takeReading(PART, read))).isRead;
 }
 
 /** The same for a command that has no connections. `known`: the state, if it was read already. */

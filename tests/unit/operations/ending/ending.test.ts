@@ -204,6 +204,12 @@ describe("a failed read", () => {
     expect(code).toBe(expected);
   });
 
+  test("of each list before the change is no outage, if the API answers a small read", async () => {
+    failReads("limit=");
+    const { code, last } = await site.around(() => failReads("nothing"));
+    expect([code, last]).toEqual([5, expect.stringContaining("PVCs before the change.")]);
+  });
+
   test.each([
     [1, 0, "read"],
     [9, 60_000, "read"],
