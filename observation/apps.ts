@@ -41,8 +41,11 @@ import { findMendedMembers } from "./mendedMembers";
 import { openWorkerDisks } from "./workerDisks";
 import { findStrayDirectories } from "./directories";
 import { pendingMemberMoves } from "./guests";
+import { observeStalls } from "./stalls";
+import type { MemberStall } from "./stalls";
 
 export interface AppsStatus {
+  stalls: Reading<MemberStall[]>;
   unready: Reading<UnreadyWorkload[]>;
   /** Those that have a volume. */
   claims: Reading<ClaimStatus[]>;
@@ -70,6 +73,7 @@ export interface AppsStatus {
 
 /** For a cluster whose API is not asked. */
 export const unreadApps = (unread: UnreadPart): AppsStatus => ({
+  stalls: unread,
   unready: unread,
   claims: unread,
   terminatingClaims: unread,
@@ -102,6 +106,8 @@ export async function readAppsStatus(
 ): Promise<AppsStatus> {
   const { pool } = context;
   const objects = withSharedLists(pool.cluster().objects(within(context, ANSWER_SECONDS)));
+  // This can take longer than `objects` lasts, so it is awaited last.
+  const watching = takeReading("the leases", observeStalls(context));
   const gaps: UnreadPart[] = [];
   const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
@@ -153,8 +159,10 @@ export async function readAppsStatus(
     readMendedMembers(context, objects, knownValue(dailyCheck), now),
     takeReading("the PVCs", listExcludedClaims(objects)),
   ]);
+  const stalls = await watching;
   return {
-    unready,
+    stalls,
+    unready: await withAppsOnSilentNodes(context, unready, knownValue(stalls) ?? []),
     claims,
     terminatingClaims,
     terminating,
@@ -167,6 +175,19 @@ export async function readAppsStatus(
     strayDirectories: NOT_NEEDED,
     gaps,
   };
+}
+
+/** Reads the apps again if a kubelet is stalled, because its pods still show as ready. */
+async function withAppsOnSilentNodes(
+  context: ReadContext,
+  unready: AppsStatus["unready"],
+  stalls: readonly MemberStall[],
+): Promise<AppsStatus["unready"]> {
+  const nodes = stalls.filter(({ program }) => program === "kubelet").map((one) => one.hostName);
+  if (nodes.length === 0 || !unready.isRead) return unready;
+  const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
+  const found = listAllWorkloads(objects).then((all) => findUnreadyWorkloads(objects, all, nodes));
+  return takeReading("the pods", found);
 }
 
 const listExcludedClaims = async (objects: ObjectApi): Promise<string[]> =>

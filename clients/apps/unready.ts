@@ -7,7 +7,12 @@ import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { isHolderPod } from "../kube/heldClaims";
 import { labelRequirement, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
-import { hasNoReadyPod, lacksReadyPods, whyWorkloadNotReady } from "../readiness/workloads";
+import {
+  hasNoReadyPod,
+  lacksReadyPods,
+  limitReadyPods,
+  whyWorkloadNotReady,
+} from "../readiness/workloads";
 import { pinnedNodeName } from "./cephCopies";
 import { readSubstitutionMask } from "./secretValues";
 
@@ -44,27 +49,42 @@ export const listAllPods = (objects: ObjectApi): Promise<KubeObject[]> =>
 export async function findUnreadyWorkloads(
   objects: ObjectApi,
   workloads: readonly KubeObject[],
+  silentNodes: readonly string[] = [],
 ): Promise<UnreadyWorkload[]> {
-  return explainUnreadyApps(objects, selectUnreadyApps(workloads, await listAllPods(objects)));
+  const pods = await listAllPods(objects);
+  return explainUnreadyApps(objects, selectUnreadyApps(workloads, pods, silentNodes));
 }
 
 /**
  * The workloads that are not ready, and the waiting pods that have another owner, such as a Job or
- * an operator. Pure.
+ * an operator. `pods` must include the ready ones, which are counted. A pod on one of `silentNodes`
+ * is not ready, whatever its kubelet has said last. Pure.
  */
 export function selectUnreadyApps(
   workloads: readonly KubeObject[],
   pods: readonly KubeObject[],
+  silentNodes: readonly string[] = [],
 ): UnreadyApp[] {
-  const waiting = pods.filter(isWaiting);
-  const running = new Set(pods.filter((pod) => isConditionTrue(pod, "Ready")).map(ownerTitle));
+  const isSilent = (pod: KubeObject): boolean =>
+    silentNodes.some((node) => node === parsePod(pod).node);
+  const ready = new Set(pods.filter((pod) => isConditionTrue(pod, "Ready") && !isSilent(pod)));
+  // A shutdown leaves the ended pods of its node behind. They explain nothing.
+  const waiting = pods.filter((pod) => !ready.has(pod) && !parsePod(pod).isFinished);
+  const serving = [...ready].filter((pod) => !parsePod(pod).isTerminating);
+  const running = new Set([...ready].map(ownerTitle));
   const ofOtherOwners = [...groupByOtherOwner(waiting, workloads)].flatMap(([title, own]) => {
     const state = own.length === 1 ? "1 pod is not ready" : `${own.length} pods are not ready`;
     const isDown = !running.has(title) && own.some(isAppPod);
     return own.slice(0, 1).map((pod) => ({ title, state, object: pod, pod, isDown }));
   });
-  return [...workloads.flatMap((one) => judgeWorkload(one, waiting) ?? []), ...ofOtherOwners];
+  const ofWorkloads = workloads.flatMap((one) => judgeWorkload(one, serving, waiting) ?? []);
+  return [...ofWorkloads, ...ofOtherOwners].map((app) =>
+    app.pod && isSilent(app.pod) ? { ...app, cause: describeSilentPod(app.pod) } : app,
+  );
 }
+
+const describeSilentPod = (pod: KubeObject): string =>
+  `pod ${pod.metadata.name}: its node ${parsePod(pod).node ?? ""} does not report`;
 
 /** Adds the causes, and hides secret values. The result has the order of `suspects`. */
 export async function explainUnreadyApps(
@@ -78,10 +98,10 @@ export async function explainUnreadyApps(
     readSubstitutionMask(objects, titles),
   ]);
   const warnings = events.map((event) => maskMessages(event, mask));
-  return suspects.map(({ title, state, object, pod, isDown }) => {
+  return suspects.map(({ title, state, object, pod, isDown, cause: known }) => {
     const subject = pod ?? object;
     const explain = pod ? mainCauseOfPod : mainCauseOfObject;
-    const cause = mask(explain(maskMessages(subject, mask), warnings));
+    const cause = mask(known ?? explain(maskMessages(subject, mask), warnings));
     const namespace = mask(subject.metadata.namespace);
     const operatorNode = hasOwner(object) ? pinnedNodeName(object) : "";
     return {
@@ -103,16 +123,23 @@ export interface UnreadyApp {
   object: KubeObject;
   /** A waiting pod, which has the cause. */
   pod?: KubeObject | undefined;
+  /** Present if the status of that pod is too old to have the cause. */
+  cause?: string;
   isDown: boolean;
 }
 
-function judgeWorkload(object: KubeObject, waiting: readonly KubeObject[]): UnreadyApp | undefined {
-  const state = whyWorkloadNotReady(object)?.why;
+function judgeWorkload(
+  object: KubeObject,
+  serving: readonly KubeObject[],
+  waiting: readonly KubeObject[],
+): UnreadyApp | undefined {
+  const counted = limitReadyPods(object, serving.filter(isPodOf(object)).length);
+  const state = whyWorkloadNotReady(counted)?.why;
   if (state === undefined) return undefined;
   const pod = findOwnPod(object, waiting);
   // Its pods work. They may stay old on purpose, as with the strategy `OnDelete`.
-  if (pod === undefined && !lacksReadyPods(object)) return undefined;
-  return { title: workloadTitle(object), state, object, pod, isDown: hasNoReadyPod(object) };
+  if (pod === undefined && !lacksReadyPods(counted)) return undefined;
+  return { title: workloadTitle(object), state, object, pod, isDown: hasNoReadyPod(counted) };
 }
 
 export const workloadTitle = ({ kind, metadata }: KubeObject): string =>
@@ -144,9 +171,10 @@ export function groupByOtherOwner(
   workloads: readonly KubeObject[],
 ): Map<string, KubeObject[]> {
   const byOwner = new Map<string, KubeObject[]>();
+  const selectors = workloads.map(isPodOf);
   for (const pod of pods) {
     if (isHolderPod(pod.metadata)) continue;
-    if (parsePod(pod).isTerminating || workloads.some((one) => isPodOf(one, pod))) continue;
+    if (parsePod(pod).isTerminating || selectors.some((isOwn) => isOwn(pod))) continue;
     getOrCreate(byOwner, ownerTitle(pod), () => []).push(pod);
   }
   return byOwner;
@@ -159,11 +187,6 @@ function maskMessages(object: KubeObject, mask: (text: string) => string): KubeO
   return parseKubeObject(JSON.parse(JSON.stringify(object, masked)));
 }
 
-/** A shutdown leaves the ended pods of its node behind. They explain nothing. */
-function isWaiting(pod: KubeObject): boolean {
-  return !isConditionTrue(pod, "Ready") && !parsePod(pod).isFinished;
-}
-
 const withSelector = z.object({
   selector: z.object({
     matchLabels: z.record(z.string(), z.string()).default({}),
@@ -171,13 +194,15 @@ const withSelector = z.object({
   }),
 });
 
-const isPodOf = (workload: KubeObject, { metadata }: KubeObject): boolean =>
-  metadata.namespace === workload.metadata.namespace &&
-  selects(withSelector.parse(workload.spec).selector, metadata.labels);
+function isPodOf(workload: KubeObject): (pod: KubeObject) => boolean {
+  const { selector } = withSelector.parse(workload.spec);
+  return ({ metadata }) =>
+    metadata.namespace === workload.metadata.namespace && selects(selector, metadata.labels);
+}
 
 /** Prefers a pod that stays: the replacement of an ending pod has the current cause. */
 function findOwnPod(workload: KubeObject, pods: readonly KubeObject[]): KubeObject | undefined {
-  const own = pods.filter((pod) => isPodOf(workload, pod));
+  const own = pods.filter(isPodOf(workload));
   return own.find((pod) => !parsePod(pod).isTerminating) ?? own[0];
 }
 

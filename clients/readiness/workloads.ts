@@ -76,6 +76,17 @@ export function hasNoReadyPod(object: KubeObject): boolean {
     : status.readyReplicas === 0 && spec.replicas > 0;
 }
 
+/**
+ * The workload with a status that counts at most this many ready pods. A controller that is stalled
+ * leaves its last count behind. Pure.
+ */
+export function limitReadyPods(object: KubeObject, most: number): KubeObject {
+  const { status } = workload.parse(object);
+  const readyReplicas = Math.min(status.readyReplicas, most);
+  const numberReady = Math.min(status.numberReady, most);
+  return { ...object, status: { ...status, readyReplicas, numberReady } };
+}
+
 type PodCounts = Record<"wanted" | "ready" | "updated" | "all", number>;
 
 /** Undefined if the controller has not seen the last change. */

@@ -1,4 +1,5 @@
 /** Predicts what stops or delays a drain, from the pods and budgets as they are now. Pure. */
+import { ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural, shortList } from "../../contract/plural";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
@@ -93,6 +94,14 @@ function ofBudget(
     };
   }
   if (held.length === 0 || allowed > 0) return undefined;
+  // An eviction uses up `allowed` at once. Only the controller manager counts the pods again.
+  if (healthy > needed) {
+    return {
+      what: `Kubernetes to count the pods of ${name} again, after an eviction`,
+      remedy: `If this lasts, look for a stalled kube-controller-manager: ${ownCommand("status")}`,
+      isLasting: false,
+    };
+  }
   const isLasting = isSettled && expected > 0 && healthy >= expected;
   return {
     what: `${name}, which ${counts}, so it allows no eviction of ${namesOf(held)}`,

@@ -13,6 +13,7 @@ import { withoutWaiting } from "../remedies/cluster/operator";
 import type { ClusterOperator } from "../remedies/cluster/operator";
 import type { Site } from "../remedies/cluster/site";
 import { Reads } from "./reads";
+import { STALLS, stallBefore } from "./stalls";
 import { sweep } from "./sweep";
 import type { Harmless, Outcome, Swept } from "./sweep";
 
@@ -61,14 +62,33 @@ export class SweptSite {
 
   /** Sweeps the subject. Each run begins with the site as it is now. */
   sweep(subject: () => Promise<Outcome>, harmless: readonly Harmless[] = []): Promise<Swept> {
-    const { operator, machines, objects, reads } = this;
-    const reset = checkpoint(operator, operator.stack, machines, machines.api, objects);
+    const reset = this.checkpoint();
     const run = (): Promise<Outcome> => {
       reset();
       jest.clearAllMocks();
       return subject();
     };
-    return sweep({ reads, run, harmless });
+    return sweep({ reads: this.reads, run, harmless });
+  }
+
+  /** Runs the subject once for each stalled program, which `damage` follows. By its title. */
+  async sweepStalls(
+    subject: () => Promise<Outcome>,
+    damage: () => void = () => undefined,
+  ): Promise<Map<string, Outcome>> {
+    const reset = this.checkpoint();
+    const outcomes = new Map<string, Outcome>();
+    for (const stall of STALLS) {
+      reset();
+      stallBefore(this.objects, stall, damage);
+      outcomes.set(stall.title, await subject());
+    }
+    return outcomes;
+  }
+
+  private checkpoint(): () => void {
+    const { operator, machines, objects } = this;
+    return checkpoint(operator, operator.stack, machines, machines.api, objects);
   }
 
   /** The run of the provider. Its guards work without a preview too, which doubles the time. */

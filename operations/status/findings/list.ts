@@ -24,6 +24,7 @@ import {
   findResourceTroubles,
 } from "./resources";
 import { findUnreachableServices } from "./services";
+import { findStalls } from "./stalls";
 import { findDeletedClaims, findStuckDeletions } from "./terminating";
 
 type Finder = (stack: ObservedStack, now: number) => StackFinding[];
@@ -34,6 +35,7 @@ const FINDERS: readonly Finder[] = [
   findWrongClock,
   findHostTroubles,
   findFullHostDisks,
+  findStalls,
   findResourceTroubles,
   findReportedTroubles,
   findFailedReads,

@@ -34,7 +34,7 @@ export function findFailedReads(stack: ObservedStack): StackFinding[] {
 }
 
 /** Whether another fault says why this VM does not answer. */
-function isKnownToBeDown({ vms }: ObservedStack, outage: HostOutage, vm = ""): boolean {
+export function isKnownToBeDown({ vms }: ObservedStack, outage: HostOutage, vm = ""): boolean {
   const { running, condition } = knownRows(vms).find(({ name }) => name === vm) ?? {};
   const isStopped = running === false && condition === "drifted";
   return outage.vms.includes(vm) || isStopped || condition === "gone";

@@ -26,6 +26,7 @@ import { refuseEtcdAlarm } from "../member/alarms";
 import {
   ifClusterAnswers,
   listVolumesUnderBudgets,
+  refuseDrainWhileStalled,
   reportDrainForecast,
 } from "../member/drainCheck";
 import { reportEndingPods } from "../member/endingPods";
@@ -212,6 +213,7 @@ async function checkDrains(leaves: Leaves): Promise<void> {
   });
   const names = drained.map(({ name }) => name);
   reportDrainForecast(context, names, forecast);
+  await refuseDrainWhileStalled(context, names);
 }
 
 /** A node counts as Ready for a while after its k0s has stopped. It is not drained then. */

@@ -11,7 +11,9 @@ import type { DisruptionBudget, Pod } from "../../../clients/kube/objects";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { withRemedyBelow } from "../../../contract/faults";
+import { isController } from "../../../contract/names";
 import { list } from "../../../contract/plural";
+import { describeStall, observeStalls } from "../../../observation/stalls";
 import { areAllStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
 import { forecastDrain } from "../../rollout/drainForecast";
@@ -98,8 +100,27 @@ export async function checkDrainBeforeRestart(
       const rules = cluster.config.drain;
       const forecast = forecastDrain({ pods, budgets, volumes, targets, rules, isLeaving });
       reportDrainForecast(context, names, forecast, condition);
+      if (pods.length > 0) await refuseDrainWhileStalled(context, names, condition);
     },
   );
+}
+
+/**
+ * Without the controller manager or the scheduler, nothing replaces an evicted pod. A controller
+ * may still go down, because its restart is the repair.
+ */
+export async function refuseDrainWhileStalled(
+  context: Context,
+  names: readonly string[],
+  condition?: string,
+): Promise<void> {
+  const { members } = context.pool.cluster().config;
+  if (names.some((name) => isController(members[name]?.role))) return;
+  const refusals = (await observeStalls(context, "leaders")).map((stall) => ({
+    what: `the stalled ${stall.program} on ${stall.vm}: no evicted pod would start again`,
+    remedy: describeStall(stall).remedy,
+  }));
+  reportDrainForecast(context, names, { refusals: refusals.slice(0, 1), delays: [] }, condition);
 }
 
 /** A forecast needs the volumes only if a budget protects a pod that has one. */

@@ -192,7 +192,12 @@ test("a deleted PVC that has backups is one finding, with the way to keep its da
 test("status has one finding for each other kind that is stuck", async () => {
   const held = { ...LONG_AGO, finalizers: ["example.org/hold"] };
   const lists = {
-    [PODS]: [user(held), user({ ...held, name: "second" }), user({ ...NOW, name: "third" })],
+    [PODS]: [
+      user(held),
+      user({ ...held, name: "second" }),
+      user({ ...NOW, name: "third" }),
+      user({ name: "successor" }),
+    ],
     [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 }, held)],
     "/apis/helm.toolkit.fluxcd.io/v2/helmreleases": [workload("chart", {}, held)],
   };

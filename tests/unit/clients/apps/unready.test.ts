@@ -63,6 +63,7 @@ test.each([
       pod("web", {}, {}, { name: "ending", deletionTimestamp: "2026-12-01T00:00:00Z" }),
       pod("web", {}, {}, { name: "namesake", namespace: "blog" }),
       pod("web", status),
+      pod("fine", READY),
     ],
     "/api/v1/events": [
       warning("pod of web", "old", "2026-12-01T00:00:00Z"),
@@ -131,19 +132,40 @@ test("waiting pods of other owners are named, unless they have ended", async () 
 });
 
 const ownedBy = (kind: string) => ({ ownerReferences: [{ kind, name: "db" }] });
+const COUNTED = workload("web", { readyReplicas: 1 });
 const starting = (metadata = {}) => pod("web", unscheduled, {}, metadata);
 
 test.each<[string, Record<string, object[]>, true | undefined]>([
   ["a Deployment without a pod", { [DEPLOYMENTS]: [workload("web")] }, true],
   [
     "a rollout whose old pod serves",
-    { [DEPLOYMENTS]: [workload("web", { replicas: 2, readyReplicas: 1 })], [PODS]: [starting()] },
+    {
+      [DEPLOYMENTS]: [workload("web", { replicas: 2, readyReplicas: 1 })],
+      [PODS]: [starting(), pod("web", READY)],
+    },
     undefined,
   ],
   [
     "an edit that its controller has not seen",
-    { [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 }, { generation: 2 })] },
+    {
+      [DEPLOYMENTS]: [workload("web", { readyReplicas: 1 }, { generation: 2 })],
+      [PODS]: [pod("web", READY)],
+    },
     undefined,
+  ],
+  ["a count whose pod is gone", { [DEPLOYMENTS]: [COUNTED] }, true],
+  ["a count whose pod is not ready", { [DEPLOYMENTS]: [COUNTED], [PODS]: [starting()] }, true],
+  [
+    "a count whose pod is ending",
+    { [DEPLOYMENTS]: [COUNTED], [PODS]: [pod("web", READY, {}, { deletionTimestamp: "2026" })] },
+    true,
+  ],
+  [
+    "the count of a DaemonSet whose pod is gone",
+    {
+      "/apis/apps/v1/daemonsets": [workload("web", { desiredNumberScheduled: 1, numberReady: 1 })],
+    },
+    true,
   ],
   ["the only pod of an operator", { [PODS]: [starting(ownedBy("Cluster"))] }, true],
   [
@@ -154,6 +176,22 @@ test.each<[string, Record<string, object[]>, true | undefined]>([
   ["a Job that starts", { [PODS]: [starting(ownedBy("Job"))] }, undefined],
 ])("whether an app is down: %s", async (_, lists, isDown) => {
   expect((await unreadyIn(lists)).map((one) => one.isDown)).toEqual([isDown]);
+});
+
+test("a pod on a node that does not report is not ready", async () => {
+  const { objects } = clusterWith({
+    [DEPLOYMENTS]: [COUNTED, workload("fine", { readyReplicas: 1 })],
+    [PODS]: [
+      pod("web", READY, { nodeName: "kw1" }),
+      pod("db", READY, { nodeName: "kw1" }, ownedBy("Cluster")),
+      pod("fine", READY, { nodeName: "kw2" }),
+    ],
+  });
+  const found = await findUnreadyWorkloads(objects, await listAllWorkloads(objects), ["kw1"]);
+  expect(found.filter(({ isDown }) => isDown).map(describeUnreadyWorkload)).toEqual([
+    "Deployment shop/web: 0 of 1 pods are ready\npod web-5d8f-x: its node kw1 does not report",
+    "Cluster shop/db: 1 pod is not ready\npod db-5d8f-x: its node kw1 does not report",
+  ]);
 });
 
 test("only the pinned workload of an operator belongs to a node", async () => {

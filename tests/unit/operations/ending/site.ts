@@ -7,6 +7,7 @@ import { endCommand } from "../../../../operations/ending/ending";
 import type { Ending } from "../../../../operations/ending/ending";
 import { StackHosts } from "../../../../operations/stack/stackHosts";
 import { DEPLOYMENTS, VOLUMES, clusterWith, workload } from "../../clients/apps/objects";
+import { PODS, READY, pod } from "../../clients/apps/objects";
 
 export const CLAIMS = "/api/v1/persistentvolumeclaims";
 export const WEB_APP = workload("web", { readyReplicas: 1 });
@@ -21,6 +22,7 @@ export const volumeNamed = (name: string, uid = name) => ({ metadata: { name, ui
 export function healthySite() {
   const { api } = clusterWith({
     [DEPLOYMENTS]: [WEB_APP],
+    [PODS]: [pod("web", READY)],
     [CLAIMS]: [claimOn("pvc-1")],
     [VOLUMES]: [volumeNamed("pvc-1")],
   });

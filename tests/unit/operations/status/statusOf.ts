@@ -17,6 +17,7 @@ export type AppValues = {
 
 /** The apps of a cluster in which each read has succeeded. */
 export const appsWith = (values: AppValues = {}): AppsStatus => ({
+  stalls: asRead(values.stalls ?? []),
   unready: asRead(values.unready ?? []),
   claims: asRead(values.claims ?? []),
   terminatingClaims: asRead(values.terminatingClaims ?? []),

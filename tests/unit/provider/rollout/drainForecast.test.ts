@@ -121,3 +121,9 @@ test.each<[string, Changes]>([
 ])("no obstacle: %s", (_, drain) => {
   expect(forecast(drain)).toEqual({ refusals: [], delays: [] });
 });
+
+test("a budget that was not counted since an eviction is not blamed", () => {
+  const { refusals, delays } = forecast({ budgets: [budget({ needed: 1 })] });
+  expect(refusals).toEqual([]);
+  expect(delays).toMatchObject([{ remedy: expect.stringContaining("kube-controller-manager") }]);
+});

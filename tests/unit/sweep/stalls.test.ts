@@ -1,0 +1,49 @@
+/** Sweeps `status` and `restart` with the stale answers of tests/sweep/stalls.ts. */
+import { restartCommand } from "../../../operations/machines/restart";
+import { statusCommand } from "../../../operations/status/command";
+import { members } from "../../remedies/cluster/site";
+import { addApp } from "../../sweep/apps";
+import { SweptSite } from "../../sweep/site";
+import { STALLS, stallBefore } from "../../sweep/stalls";
+
+let site: SweptSite;
+beforeEach(async () => {
+  site = await SweptSite.of(members("kc1", "kw1", "kw2"));
+  addApp(site.objects, "web", "kw1");
+});
+
+const status = () =>
+  site.command((terminal, flags) => statusCommand(terminal, { ...flags, json: false }));
+const restart = (vm: string) =>
+  site.command((terminal, flags) => restartCommand(terminal, [vm], { ...flags, yes: true }));
+
+function crashApp(): void {
+  site.objects.all("pods")[0].status = { phase: "Running" };
+  site.objects.all("deployments")[0].status = { observedGeneration: 1, replicas: 1 };
+}
+
+test("status names the stalled program, and the app that is down behind it", async () => {
+  for (const [title, { gains, text }] of await site.sweepStalls(status, crashApp)) {
+    expect(gains).toEqual([]);
+    expect(text).toContain(`1 fault and 1 warning: ${title}, Deployment shop/web`);
+  }
+});
+
+test("a restart is not green", async () => {
+  for (const [title, { gains, text }] of await site.sweepStalls(() => restart("kw2"))) {
+    expect(gains.filter((one) => one.startsWith("green"))).toEqual([]);
+    expect(text).toContain(`${title} is stalled`);
+  }
+});
+
+test("no pod is evicted until the controller has restarted, as the refusal advises", async () => {
+  stallBefore(site.objects, STALLS[0], () => undefined);
+  const { text } = await restart("kw1");
+  expect(text).toMatch(/kw1 cannot be drained, .* stalled kube-controller-manager[^]*restart kc1/);
+  expect(site.objects.evicted).toEqual([]);
+
+  expect((await restart("kc1")).text).toContain("kc1 has restarted");
+  // The model has no controller manager that would renew it.
+  site.objects.remove("leases", "kube-controller-manager");
+  expect((await restart("kw1")).gains).toContain("green: kw1 runs again.");
+});
