@@ -28,7 +28,7 @@ export function parseGoYaml(text: string): Json {
 export function parseGoYamlDocuments(text: string): Json[] {
   const lines = new LineCounter();
   const aliases = new Aliases(lines);
-  return Array.from(documentsOf(text, lines), ({ errors: [fault], contents }) => {
+  return Array.from(composeYamlDocuments(text, lines), ({ errors: [fault], contents }) => {
     aliases.add(contents);
     if (fault !== undefined) throw new YamlError(fault, lines.linePos(fault.pos[0]).line);
     return valueOf(contents, aliases.targets);
@@ -42,11 +42,12 @@ export function parseGoYamlDocuments(text: string): Json[] {
 export function checkYamlLimits(text: string): YamlAliasExpansion {
   const lines = new LineCounter();
   const aliases = new Aliases(lines);
-  for (const { contents } of documentsOf(text, lines)) aliases.add(contents);
+  for (const { contents } of composeYamlDocuments(text, lines)) aliases.add(contents);
   return aliases.repeated;
 }
 
-function documentsOf(text: string, lines: LineCounter): Iterable<Document.Parsed> {
+/** The syntax trees of a text, with their errors. It adds the lines of the text to `lines`. */
+export function composeYamlDocuments(text: string, lines: LineCounter): Iterable<Document.Parsed> {
   enforceTreeLimit("fileBytes", text.length);
   const composer = new Composer({ schema: "failsafe", version: "1.1", uniqueKeys: false });
   const limitError = (limit: "tokens" | "depth", offset: number): TreeLimitError =>

@@ -14,6 +14,8 @@ import type { YamlAliasExpansion } from "./goYaml";
 import { isJsonMap } from "./json";
 import type { Json } from "./json";
 import { withLimitPlace, enforceTreeLimit } from "./limits";
+import { findIncompleteObject, findNoBreakSpace } from "./manifestFaults";
+import type { ManifestFault } from "./manifestFaults";
 import { readForFlux } from "./unusable";
 
 /** Keys with files or directories of objects, and with those that configure plugins. */
@@ -65,12 +67,25 @@ const checked = new WeakMap<ArtifactFile, YamlAliasExpansion>();
 /** Parses a file once. Throws a FluxBuildError with its name if it is not YAML. */
 export function readYamlDocuments(file: ArtifactFile): Json[] {
   try {
-    const parse = (): Json[] => parseGoYamlDocuments(decodeUtfText(readForFlux(file)));
+    const parse = (): Json[] => parseGoYamlDocuments(readYamlText(file));
     return getOrCreate(parsed, file, () => withLimitPlace(file.shown, parse));
   } catch (error) {
     if (!(error instanceof YamlError)) throw error;
-    throw new FluxBuildError(`${file.shown}: ${errorText(error)}`);
+    const remedy = "check the indentation, colons and quotes there";
+    throw new FluxBuildError(`${file.shown}: ${errorText(error)}; ${remedy}`);
   }
+}
+
+/** Throws a FluxBuildError if a no-break space changes the meaning of the file. */
+function readYamlText(file: ArtifactFile): string {
+  const text = decodeUtfText(readForFlux(file));
+  refuseFault(file, findNoBreakSpace(text));
+  return text;
+}
+
+function refuseFault({ shown }: ArtifactFile, found: ManifestFault | undefined): void {
+  if (found === undefined) return;
+  throw new FluxBuildError(`${shown}:${found.line}: ${found.what}; ${found.remedy}`);
 }
 
 export class KustomizeInputs {
@@ -78,6 +93,8 @@ export class KustomizeInputs {
   /** FILE:LINE of what kustomize would fetch. */
   readonly remotes: string[] = [];
   private readonly yaml = new Set<ArtifactFile>();
+  /** The files of objects. A patch, for example, needs no name. */
+  private readonly manifests: ArtifactFile[];
   private readonly inline: { text: string; shown: string }[] = [];
   private count = 0;
   private bytes = 0;
@@ -87,13 +104,16 @@ export class KustomizeInputs {
     private readonly artifact: BuildFileSystem,
     private readonly top: Naming,
   ) {
-    this.addKustomization(top, [top.directory]);
+    this.manifests = this.addKustomization(top, [top.directory]);
   }
 
-  /** Throws a TreeLimitError or OfflineError. Parses all files, so call it only before a build. */
+  /**
+   * Throws a TreeLimitError, a FluxBuildError or OfflineError. Parses all files, so call it only
+   * before a build.
+   */
   check(isOffline: boolean): void {
     const ofFiles = [...this.yaml].map((file) => {
-      const check = (): YamlAliasExpansion => checkYamlLimits(decodeUtfText(file.read()));
+      const check = (): YamlAliasExpansion => checkYamlLimits(readYamlText(file));
       return getOrCreate(checked, file, () => withLimitPlace(file.shown, check));
     });
     const ofTexts = this.inline.map(({ text, shown }) =>
@@ -108,9 +128,10 @@ export class KustomizeInputs {
     throw new OfflineError(`${remote} names a remote file, which only a preview fetches`);
   }
 
-  /** Throws a FluxBuildError with the file and the line if a file is not YAML. */
-  requireYaml(): void {
+  /** Throws a FluxBuildError with the file and the line of invalid YAML or an incomplete object. */
+  requireManifests(): void {
     for (const file of this.yaml) readYamlDocuments(file);
+    for (const file of this.manifests) refuseFault(file, findIncompleteObject(readYamlText(file)));
   }
 
   /** `above`: the directories that include it, and its own. Returns the files of its objects. */

@@ -32,7 +32,7 @@ import type { ObjectContent } from "./objects";
 import { hasPlainSecret } from "./sops";
 
 /** Raise it if the same output of kustomize gives other `KustomizeDocument` documents. */
-const CACHE_FORMAT = 2;
+const CACHE_FORMAT = 3;
 const MAX_PARALLEL = 8;
 
 /** The fields of a Kustomization that kustomize sees. */
@@ -181,8 +181,8 @@ export class KustomizeBuilder {
       const said = errorText(error).replaceAll(`${buildRoot}/`, "");
       // The server of a remote base may answer Flux, and a killed kustomize has judged nothing.
       if (inputs.remotes.length > 0 || said.startsWith("ended by ")) throw new CommandError(said);
-      // kustomize hides the place of broken YAML in a long chain of causes.
-      inputs.requireYaml();
+      // kustomize hides the place of a broken manifest in a long chain of causes.
+      inputs.requireManifests();
       throw new FluxBuildError(said);
     } finally {
       rmSync(buildRoot, { recursive: true, force: true });
