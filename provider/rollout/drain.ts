@@ -92,7 +92,7 @@ export async function cordonAndDrainNode(call: Call, wanted: Drain): Promise<voi
   });
   const draining = limited(rules.timeoutSeconds);
   const api = await wanted.api(limited(rules.timeoutSeconds + LAST_REQUESTS_SECONDS));
-  refuseIfNotAllowed(wanted, await podsToEnd(api, wanted));
+  refuseIfNotAllowed(wanted, podsToEnd(await api.listPods(node.name), wanted));
   await cordonNode(api, node);
   try {
     await evictUntilEmpty(draining, api, wanted);
@@ -102,12 +102,18 @@ export async function cordonAndDrainNode(call: Call, wanted: Drain): Promise<voi
   }
 }
 
-async function podsToEnd(api: Api, { node, rules, targets, isLeaving }: Drain): Promise<Pod[]> {
-  const pods = await api.listPods(node.name);
+function podsToEnd(pods: readonly Pod[], { rules, targets, isLeaving }: Drain): Pod[] {
   return pods.filter(
     (pod) => !isLeft(pod, rules) && (isLeaving === true || toleratesSomeTarget(pod, targets)),
   );
 }
+
+/**
+ * Whether only a finalizer keeps an evicted pod. It counts as finished once its containers have
+ * ended, but a StatefulSet replaces it only when it is gone.
+ */
+const isHeldByFinalizer = (pod: Pod): boolean =>
+  pod.isFinished && pod.isTerminating && findFinalizerDelays([pod]).length > 0;
 
 function refuseIfNotAllowed({ node, rules }: Drain, pods: readonly Pod[]): void {
   const refusal = drainRefusal(pods, rules);
@@ -163,7 +169,7 @@ export async function uncordonEvenIfCancelled(
 }
 
 /**
- * Evicts the pods of a cordoned node, and waits until they have ended. Ignores pods that start
+ * Evicts the pods of a cordoned node, and waits until they are gone. Ignores pods that start
  * later: pods that tolerate every taint, or name the node, come back at once.
  */
 async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<void> {
@@ -171,9 +177,10 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
   const awaited = new Set<string>();
   const { signal, deadline } = call;
   await poll({ name: node.name, signal, deadline, pauseMs: retryMs }, async ({ count }) => {
-    const found = await podsToEnd(api, wanted);
+    const listed = await api.listPods(node.name);
+    const found = podsToEnd(listed, wanted);
     if (count <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
-    const pods = found.filter(({ uid }) => awaited.has(uid));
+    const pods = [...found, ...listed.filter(isHeldByFinalizer)].filter(({ uid }) => awaited.has(uid));
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
     await wanted.beforeEvictions?.();

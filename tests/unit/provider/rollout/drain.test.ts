@@ -314,3 +314,38 @@ test.each<[string, Partial<Pod>, RegExp]>([
   await expect(drain).rejects.toThrow(remedy);
   await expect(drain).rejects.not.toThrow(/budget/);
 });
+
+describe("a pod with a finalizer, whose containers end after its eviction", () => {
+  const ENDED = { isTerminating: true, isFinished: true };
+
+  function clusterWith(finalizer: string): Cluster {
+    const cluster = new Cluster([pod("a", { finalizers: [finalizer] })]);
+    cluster.evict = () => {
+      cluster.pods = cluster.pods.map((one) => ({ ...one, ...ENDED }));
+      return Promise.resolve();
+    };
+    return cluster;
+  }
+
+  test("holds the drain, whose error names the finalizer", async () => {
+    const cluster = clusterWith("a.org/b");
+    await expect(cluster.drain()).rejects.toThrow("the finalizer a.org/b of default/a");
+    expect(cluster.patches).toEqual([CORDON, UNCORDON]);
+  });
+
+  test("lets the drain end when the finalizer is removed", async () => {
+    const cluster = clusterWith("a.org/b");
+    let lists = 0;
+    cluster.listPods = () => Promise.resolve(++lists < 5 ? cluster.pods : []);
+    await cluster.drain({ timeoutSeconds: 600 });
+    expect(lists).toBe(5);
+  });
+
+  test.each([
+    ["it is of a Job", clusterWith("batch.kubernetes.io/job-tracking")],
+    ["it had ended before", new Cluster([pod("a", { ...ENDED, finalizers: ["a.org/b"] })])],
+  ])("does not hold the drain if %s", async (_, cluster) => {
+    await cluster.drain({ timeoutSeconds: 600 });
+    expect(cluster.patches).toEqual([CORDON]);
+  });
+});
