@@ -5,7 +5,7 @@ import { withPrivateDirectory } from "../../base/privateDirectory";
 import { shownPath } from "../../base/project";
 import { printableShellWord } from "../../base/shell";
 import { isOwnKubeconfig } from "../../clients/k0s/kubeconfig";
-import { ownCommand } from "../../contract/commands";
+import { ownCommand, pulumiCommand } from "../../contract/commands";
 import { unlessThrown } from "../../contract/errors";
 import type { SiteModel } from "../../site/model";
 import { findStackSiteFile } from "../../site/stack";
@@ -85,11 +85,11 @@ export async function copyDownCommand(terminal: Terminal, holder: string, flags:
   const removed = await withRun(terminal, flags, (run) =>
     run.leases.withLock(run, holder, unlock, async () => {
       const { own } = await copiesOf(run, holder);
-      if (own !== undefined) await remove(run, own);
-      return own === undefined ? [] : [own.stack];
+      if (own !== undefined) return (await remove(run, own)) ? [own.stack] : [];
+      terminal.note(`${printableShellWord(holder)} has no temporary cluster`);
+      return [];
     }),
   );
-  if (removed.length === 0) terminal.note(`${printableShellWord(holder)} has no temporary cluster`);
   if (flags.json) terminal.print(json({ removed }));
   return EXIT.done;
 }
@@ -99,14 +99,14 @@ export async function copySweepCommand(terminal: Terminal, flags: CopyFlags): Pr
     const { leases } = run;
     const all: CopyStack[] = await leases.all();
     const held = all.filter(isLeased);
+    if (!held.some(({ lease }) => isLeaseOver(lease)))
+      terminal.note("No temporary cluster has expired.");
     const swept = await sweep(run, held);
     await leases.releaseAbandoned(run, held);
     const skipped = (all.every(isLeased) ? [] : await leases.all()).filter((one) => !isLeased(one));
     for (const one of skipped) terminal.note(describeCopyHolder(one));
     return { ...swept, skipped: skipped.map(({ stack }) => stack) };
   });
-  if (result.removed.length + result.failed.length === 0)
-    terminal.note("No temporary cluster has expired.");
   if (flags.json) terminal.print(json(result));
   return result.failed.length === 0 ? EXIT.done : EXIT.failed;
 }
@@ -201,7 +201,7 @@ async function sweep(run: CopyRun, copies: readonly Held[]) {
         if (now !== undefined) {
           if (!isLeased(now) || now.lease.holder !== lease.holder || !isLeaseOver(now.lease))
             return;
-          await remove(run, now);
+          if (!(await remove(run, now))) return;
         }
         removed.push(stack);
       });
@@ -215,11 +215,25 @@ async function sweep(run: CopyRun, copies: readonly Held[]) {
   return { removed, failed };
 }
 
-async function remove(run: CopyRun, copy: Held): Promise<void> {
-  await eraseHeldCopy(run, copy);
+/** Erases a copy. False if its stack stays, because a skipped host may have a record of it. */
+async function remove(run: CopyRun, copy: Held): Promise<boolean> {
+  const skipped = await eraseHeldCopy(run, copy);
   const file = kubeconfigOf(run, copy);
   if (isFileWrittenByUs(file, isOwnKubeconfig)) rmSync(file, { force: true });
-  run.terminal.note(`${copy.stack} of ${printableShellWord(copy.lease.holder)} was removed`);
+  const title = `${copy.stack} of ${printableShellWord(copy.lease.holder)}`;
+  if (skipped.length === 0) {
+    run.terminal.note(`${title} was removed`);
+    return true;
+  }
+  const hosts = skipped.join(", ");
+  const giveUp = pulumiCommand("stack rm", "--force", run.leases.backend.qualified(copy.stack));
+  run.terminal.note(
+    `${title} is erased, except for its record on ${hosts}.\n` +
+      `  If ${hosts} will not return, run: ${giveUp}\n` +
+      "  After its return, the next sweep removes the record. Or run: " +
+      run.leases.command("down", copy.lease.holder),
+  );
+  return false;
 }
 
 const kubeconfigOf = ({ leases }: CopyRun, { stack }: Held): string =>

@@ -7,6 +7,7 @@
  * 3. Pulumi destroys what the user's own program has added, such as a DNS record.
  * 4. The hosts stop the VMs and delete their data.
  * 5. It removes the stack. That is last, because only its state knows the hosts of that branch.
+ *    If a host was skipped, the stack stays, so that a later removal finds the record there.
  *
  * The ownership records on the hosts decide what is deleted. So this also works after a crash, with
  * a broken cluster, and from a checkout whose site is different or has errors.
@@ -45,14 +46,15 @@ export interface CopyRun {
 const exported = z.looseObject({ deployment: z.looseObject({}) });
 
 /**
- * Runs the steps above, and throws if a host keeps anything. Requires the holder's lock. With
- * `keepsNumber`, an empty stack remains, in which the holder can build the copy again.
+ * Runs the steps above, and returns the hosts that it has skipped. Throws if another host keeps
+ * anything. Requires the holder's lock. With `keepsNumber`, an empty stack remains, in which the
+ * holder can build the copy again.
  */
 export async function eraseHeldCopy(
   run: CopyRun,
   copy: Held,
   { keepsNumber = false } = {},
-): Promise<void> {
+): Promise<string[]> {
   const { terminal, leases } = run;
   const { backend } = leases;
   const { stack } = copy;
@@ -63,8 +65,8 @@ export async function eraseHeldCopy(
   refuseProtected(stack, resources);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
-  await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
-    const visited = await findHosts(run, hosts, name, visits);
+  const skipped = await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
+    const { visited, unread } = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
     const targets = resources.filter(({ urn }) => isUserResourceUrn(urn));
@@ -75,13 +77,15 @@ export async function eraseHeldCopy(
     }
     await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
     const [left] = await hosts.objectsOf(name, visited);
-    if (left === undefined) return;
+    if (left === undefined) return unread;
     const what = `${left.host} still has ${left.paths.join(", ")}`;
     throw new CliError(what, EXIT.failed, `Make sure that no up of ${stack} runs, and try again.`);
   });
-  if (!keepsNumber) return backend.remove(stack);
-  const deployment = { ...state.deployment, resources: [], pending_operations: [] };
-  await backend.import(stack, JSON.stringify({ ...state, deployment }));
+  if (keepsNumber) {
+    const deployment = { ...state.deployment, resources: [], pending_operations: [] };
+    await backend.import(stack, JSON.stringify({ ...state, deployment }));
+  } else if (skipped.length === 0) await backend.remove(stack);
+  return skipped;
 }
 
 /** Whether Pulumi has destroyed these resources, and those that depend on them. */
@@ -129,16 +133,15 @@ async function visitsOf(run: CopyRun, stack: string, state: string): Promise<Hos
 }
 
 /**
- * Reads the hosts, and returns those on which the copy can be erased. It skips an unreachable host
- * that has no VM of it. Throws if the objects may be those of a lasting stack, whose data must
- * stay.
+ * Reads the hosts. `visited`: the copy can be erased there. `unread`: they do not answer, and have
+ * no VM of it. Throws if the objects may be those of a lasting stack, whose data must stay.
  */
 async function findHosts(
   { leases, signal, terminal }: CopyRun,
   hosts: StackHosts,
   name: StackName,
   visits: HostVisits,
-): Promise<string[]> {
+): Promise<{ visited: string[]; unread: string[] }> {
   const { stack } = name;
   const isRequired = (host: string): boolean => visits.required.includes(host);
   const look = (host: string): Promise<StackObjects[] | undefined> =>
@@ -148,7 +151,7 @@ async function findHosts(
       return undefined;
     });
   const found = await Promise.all(visits.hosts.map(look));
-  return visits.hosts.filter((host, index) => {
+  const visited = visits.hosts.filter((host, index) => {
     const objects = found[index];
     if (objects === undefined) return false;
     if (objects.every(({ isCopy }) => isCopy)) return true;
@@ -156,6 +159,7 @@ async function findHosts(
     // These objects belong to a stack of the same name in another backend.
     return false;
   });
+  return { visited, unread: visits.hosts.filter((_, index) => found[index] === undefined) };
 }
 
 /** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */

@@ -260,12 +260,9 @@ describe("a copy of one VM", () => {
   soakTest("is removed without a host that has no VM of it, whose claim goes later", async () => {
     await take("a");
     project.setSite("dev", { ...SMALL, "hypervisors.hv2.maintenance": true });
-    expect(await ok(copy("down", "a"))).toMatch(/skipped hv2[^]*dev-1 of a was removed/);
+    expect(await ok(copy("down", "a"))).toMatch(/skipped hv2[^]*except for its record on hv2/);
     project.setSite("dev", SMALL);
-    expect(await ok(copy("up", "a"))).toContain(
-      "dev-1: erasing what an earlier temporary cluster has left",
-    );
-    await ok(copy("down", "a"));
+    expect(await result("down", "a")).toEqual({ removed: ["dev-1"] });
   });
 
   soakTest("releases its locks if the job is cancelled", async () => {
