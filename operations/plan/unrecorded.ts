@@ -8,7 +8,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import { isUserResourceUrn, parseUrn } from "../../base/urn";
+import { COMPONENT_PREFIX } from "../../contract/components";
 import { fromJson, isJsonMap } from "../../contract/json";
+import type { State as VmState } from "../../contract/resources/microVm";
+import { isResource } from "../pulumi/resources";
 import { isHelperProviderUrn } from "../pulumi/urn";
 
 const values = z
@@ -91,13 +94,40 @@ function findDifference(
   return OPTION_NAMES.find((name) => !isDeepStrictEqual(goal[name], recorded[name]));
 }
 
+/**
+ * A `K0sNode` restarts its VM after the engine has recorded the `MicroVm`, which then keeps these
+ * old values. They need no run: the `K0sNode` has recorded the change, and each refresh reads them.
+ */
+const OUTDATED_BY_RESTART = {
+  runner: null,
+  toplevel: null,
+  restart: null,
+  booted: null,
+  bootedHardware: null,
+  system: null,
+  stale: null,
+  taps: null,
+} satisfies Partial<Record<keyof VmState, null>>;
+
+/** Leaves out the outputs that are not worth a run. */
+function lastingOutputs(urn: string, outputs: Record<string, unknown>): Record<string, unknown> {
+  const { type } = parseUrn(urn);
+  const { member, output } = outputs;
+  if (isResource({ urn }, "MicroVm") && member) return { ...outputs, ...OUTDATED_BY_RESTART };
+  // The component only repeats these values of its VM.
+  if (type === `${COMPONENT_PREFIX}MicroVm` && isJsonMap(output)) {
+    return { ...outputs, output: { ...output, ...OUTDATED_BY_RESTART } };
+  }
+  return type.startsWith("kubernetes:") ? withoutReconciled(outputs) : outputs;
+}
+
 /** Each push sets this annotation to its time, after the engine has recorded the object. */
 const REQUESTED_AT = "reconcile.fluxcd.io/requestedAt";
 
 /** Leaves out what changes in an object of the cluster each time that it is reconciled. */
-function lastingOutputs(urn: string, outputs: Record<string, unknown>): Record<string, unknown> {
+function withoutReconciled(outputs: Record<string, unknown>): Record<string, unknown> {
   const { metadata } = outputs;
-  if (!parseUrn(urn).type.startsWith("kubernetes:") || !isJsonMap(metadata)) return outputs;
+  if (!isJsonMap(metadata)) return outputs;
   const annotations = { ...values.safeParse(metadata["annotations"]).data, [REQUESTED_AT]: null };
   return {
     ...outputs,
