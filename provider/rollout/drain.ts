@@ -180,7 +180,9 @@ async function evictUntilEmpty(call: Call, api: Api, wanted: Drain): Promise<voi
     const listed = await api.listPods(node.name);
     const found = podsToEnd(listed, wanted);
     if (count <= COUNTED_LISTS) for (const { uid } of found) awaited.add(uid);
-    const pods = [...found, ...listed.filter(isHeldByFinalizer)].filter(({ uid }) => awaited.has(uid));
+    const pods = [...found, ...listed.filter(isHeldByFinalizer)].filter(({ uid }) =>
+      awaited.has(uid),
+    );
     if (pods.length === 0) return;
     refuseIfNotAllowed(wanted, pods);
     await wanted.beforeEvictions?.();

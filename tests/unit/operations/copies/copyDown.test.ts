@@ -1,4 +1,4 @@
-/** A removal while a host without VMs is in maintenance. The hosts and the backend are in memory. */
+/** A removal while a host without VMs is in maintenance. Hosts and backend are in memory. */
 import { copyDownCommand, copySweepCommand } from "../../../../operations/copies/command";
 import { CopyStackBackend } from "../../../../operations/lock/backend";
 import { withOpenHosts } from "../../../../operations/stack/stackHosts";
