@@ -8,11 +8,14 @@ import { PassThrough } from "node:stream";
 import type { Duplex } from "node:stream";
 import { connect, createSecureContext } from "node:tls";
 import type { SecureContext, TLSSocket } from "node:tls";
-import { asError } from "../../base/errors";
+import { promisify } from "node:util";
+import { gunzip } from "node:zlib";
+import { asError, hasReason } from "../../base/errors";
 import { Wait, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { API_PORT } from "../../contract/names";
 import { nodeErrorCode } from "../../contract/errors";
+import { SlowApiError } from "./noAnswer";
 
 /**
  * The time limit for one controller. A controller that is down drops packets, and must leave time
@@ -23,6 +26,12 @@ export const API_CONNECT_SECONDS = 15;
 const REQUEST_SECONDS = 75;
 /** Requests for many nodes share these connections. */
 const SOCKETS = 8;
+/** A read that has begun to deliver goes on past its deadline, until it is silent for this long. */
+const SILENCE_SECONDS = 30;
+
+/** The deadline of a read whose latest data has just arrived. */
+export const deadlineAfterData = (deadline: number): number =>
+  Math.max(deadline, Date.now() + SILENCE_SECONDS * 1000);
 
 export interface KubeApiRequest {
   method: string;
@@ -61,8 +70,10 @@ export class ApiConnection {
   private secureContext: SecureContext | undefined;
   /** When the certificate of the API expires. Undefined before the first connection. */
   expires: Date | undefined;
-  /** How many requests the API has served. */
+  /** Grows whenever the API delivers an answer, or a part of one. */
   successes = 0;
+  /** Whether the API's port has accepted the latest attempt to connect. */
+  private isListening = false;
 
   constructor(
     readonly endpoint: KubeApiEndpoint,
@@ -81,15 +92,17 @@ export class ApiConnection {
     try {
       return await this.send(limits, request);
     } catch (error) {
+      if (this.isListening && hasReason(error, "deadline")) {
+        throw new SlowApiError("deadline", error.what, this.endpoint.name);
+      }
       if (limits.signal.aborted || !isBroken(error)) throw error;
       return this.send(limits, request);
     }
   }
 
-  private async send(
-    limits: Limits,
-    { method, path, headers, body }: KubeApiRequest,
-  ): Promise<HttpAnswer> {
+  private async send(limits: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
+    const { method, path, body } = request;
+    const headers = { ...request.headers, "accept-encoding": "gzip" };
     const { name, address: host } = this.endpoint;
     const deadline = Math.min(limits.deadline, Date.now() + REQUEST_SECONDS * 1000);
     const wait = new Wait(name, { deadline, signal: limits.signal });
@@ -97,7 +110,13 @@ export class ApiConnection {
     const { agent } = this;
     const { signal } = wait;
     const options = { agent, host, port: API_PORT, method, path, headers, signal };
-    const answer = await wait.until(sendHttpRequest((done) => httpsRequest(options, done), body));
+    const onData = (status: number): void => {
+      if (status >= 500) return;
+      this.successes += 1;
+      if (method === "GET") wait.extend(deadlineAfterData(deadline));
+    };
+    const sent = sendHttpRequest((done) => httpsRequest(options, done), body, onData);
+    const answer = await wait.until(sent);
     if (answer.status < 500) this.successes += 1;
     return answer;
   }
@@ -115,7 +134,11 @@ export class ApiConnection {
     const limits = within(never, this.connectSeconds);
     const wait = new Wait(name, limits);
     wait.doing = () => `connecting to the API at ${address}:${API_PORT}`;
-    const stream = await wait.until(open(limits, API_PORT));
+    const stream = await wait.until(open(limits, API_PORT)).catch((error: unknown) => {
+      this.isListening = false;
+      throw error;
+    });
+    this.isListening = true;
     const { ca, cert, key } = identity;
     this.secureContext ??= createSecureContext({ ca, cert, key });
     const socket = connect({ socket: stream, host: address, secureContext: this.secureContext });
@@ -158,19 +181,31 @@ export function setAgentConnector(agent: HttpAgent, open: () => Promise<Duplex>)
 export function sendHttpRequest(
   create: (onResponse: (response: IncomingMessage) => void) => ClientRequest,
   body?: string,
+  onData?: (status: number) => void,
 ): Promise<HttpAnswer> {
   return new Promise((resolve, reject) => {
     const request = create((response) => {
-      readHttpAnswer(response).then(resolve, reject);
+      readHttpAnswer(response, onData).then(resolve, reject);
     });
     request.on("error", reject);
     request.end(body);
   });
 }
 
-export async function readHttpAnswer(response: IncomingMessage): Promise<HttpAnswer> {
-  let body = "";
-  response.setEncoding("utf8");
-  for await (const chunk of response) body += String(chunk);
-  return { status: response.statusCode ?? 0, body };
+/** Reads and unpacks the body. `onData` is called for each part that arrives. */
+export async function readHttpAnswer(
+  response: IncomingMessage,
+  onData?: (status: number) => void,
+): Promise<HttpAnswer> {
+  const status = response.statusCode ?? 0;
+  const chunks: AsyncIterable<Buffer> = response;
+  const parts: Buffer[] = [];
+  for await (const chunk of chunks) {
+    parts.push(chunk);
+    onData?.(status);
+  }
+  const sent = Buffer.concat(parts);
+  const isPacked = response.headers["content-encoding"] === "gzip";
+  const body = isPacked ? await promisify(gunzip)(sent) : sent;
+  return { status, body: body.toString("utf8") };
 }

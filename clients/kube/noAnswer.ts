@@ -1,10 +1,24 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
 import { ProviderError, isLoginRejected, errorText } from "../../base/errors";
+import type { ErrorReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
 import { nodeErrorCode } from "../../contract/errors";
 
 export function errorWithoutRemedy(error: unknown): string {
   return error instanceof ProviderError ? error.what : errorText(error);
+}
+
+/** The API accepts connections, but has not answered in time. That is no sign of lost data. */
+export class SlowApiError extends ProviderError {
+  constructor(reason: ErrorReason, what: string, controller: string) {
+    super(
+      reason,
+      what,
+      `The API of ${controller} is slow: it accepts connections, but has not answered in time. ` +
+        "Repeat the command. If that lasts, check the network to its hypervisor, and its load: " +
+        ownCommand(`ssh ${controller} top -bn1`),
+    );
+  }
 }
 
 const CLOCKS = "Compare the clocks of this machine and of the controllers.";
@@ -51,7 +65,9 @@ export function connectionRemedy(
   errors: readonly unknown[],
   controllers: readonly string[],
 ): string | undefined {
-  const ordered = [...errors.filter(isLoginRejected), ...errors];
+  // An API may be slow only because the other controllers are down.
+  const ofDown = errors.filter((error) => !(error instanceof SlowApiError));
+  const ordered = [...errors.filter(isLoginRejected), ...(ofDown.length > 0 ? ofDown : errors)];
   return ordered
     .map((error) => remedyOf(error, controllers[errors.indexOf(error)]))
     .find((remedy) => remedy !== undefined);

@@ -3,6 +3,7 @@ import { z } from "zod";
 import type { Limits } from "../../base/wait";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { parseApiAnswer } from "./answer";
+import { deadlineAfterData } from "./connection";
 import type { HttpAnswer, KubeApiRequest } from "./connection";
 import { ifNotFound } from "./failure";
 
@@ -154,10 +155,12 @@ export class KubeRestClient implements ObjectApi {
   private async pages(path: string, query: ListQuery, accept: string): Promise<KubeObject[]> {
     const all: KubeObject[] = [];
     let from = "";
+    let { limits } = this;
     do {
       const more = { limit: String(PAGE), ...query, ...(from !== "" && { continue: from }) };
       const asked = new URLSearchParams(more).toString();
-      const answer = await this.read(`${path}?${asked}`, accept);
+      const answer = await this.read(`${path}?${asked}`, accept, limits);
+      limits = { ...limits, deadline: deadlineAfterData(limits.deadline) };
       const { items, metadata: next } = parseApiAnswer(page, path, answer);
       all.push(...(items ?? []));
       from = next.continue;
@@ -165,7 +168,7 @@ export class KubeRestClient implements ObjectApi {
     return all;
   }
 
-  private async read(path: string, accept: string): Promise<HttpAnswer> {
-    return this.api.request(this.limits, { method: "GET", path, headers: { accept } });
+  private async read(path: string, accept: string, limits = this.limits): Promise<HttpAnswer> {
+    return this.api.request(limits, { method: "GET", path, headers: { accept } });
   }
 }

@@ -3,7 +3,7 @@ import { ProviderError } from "../../base/errors";
 import { pause, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import type { ApiConnection } from "./connection";
-import { errorWithoutRemedy } from "./noAnswer";
+import { SlowApiError, errorWithoutRemedy } from "./noAnswer";
 
 const READY_SECONDS = 10;
 
@@ -39,7 +39,10 @@ export async function watchApiUntilBroken(
     const { successes } = connection;
     await requireApiReady(connection, limits).catch((error: unknown) => {
       if (connection.successes !== successes) return;
-      throw new ProviderError("unreachable", errorWithoutRemedy(error));
+      const what = errorWithoutRemedy(error);
+      throw error instanceof SlowApiError
+        ? new SlowApiError("unreachable", what, connection.endpoint.name)
+        : new ProviderError("unreachable", what);
     });
   }
 }

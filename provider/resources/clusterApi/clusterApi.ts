@@ -14,9 +14,11 @@ import { API_PORT } from "../../../contract/names";
 import { requireCa } from "../../../clients/k0s/identity";
 import { ApiConnection } from "../../../clients/kube/connection";
 import type { KubeCert } from "../../../clients/kube/connection";
+import type { FaultAndRemedy } from "../../../contract/faults";
+import { SlowApiError, errorWithoutRemedy } from "../../../clients/kube/noAnswer";
 import { ApiNotReadyError, requireApiReady } from "../../../clients/kube/readyz";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, isUnanswered, errorText } from "../../../base/errors";
+import { ProviderError, isUnanswered } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
@@ -57,23 +59,32 @@ async function look(context: Context, wanted: Inputs): Promise<void> {
   await context.pool.silences.run(`endpoint ${endpoint}`, () => ask(context, wanted, identity));
 }
 
+function explainFailure(error: unknown, endpoint: string, isReached: boolean): FaultAndRemedy {
+  const api = `the API at ${endpoint}:${API_PORT}`;
+  if (error instanceof ApiNotReadyError) {
+    return { what: `${api} serves no objects`, remedy: WITHOUT_PLUGIN };
+  }
+  if (isReached && error instanceof SlowApiError) {
+    const remedy = "Repeat the command. If that lasts, check the load of the controllers.";
+    return { what: `${api} is slow`, remedy };
+  }
+  const remedy = `If the controllers work, check the route from this machine to ${endpoint}.`;
+  return { what: `this machine cannot reach ${api}`, remedy };
+}
+
 async function ask(context: Context, { cluster, endpoint }: Inputs, cert: KubeCert): Promise<void> {
+  let isReached = false;
   const open = (_limits: Limits, port: number) =>
-    Promise.resolve(connect({ host: endpoint, port, signal: context.signal }));
+    Promise.resolve(
+      connect({ host: endpoint, port, signal: context.signal }, () => (isReached = true)),
+    );
   const connection = new ApiConnection({ name: cluster, address: endpoint, open }, cert);
   try {
     await requireApiReady(connection, context);
   } catch (error) {
     if (context.signal.aborted) throw error;
-    const api = `the API at ${endpoint}:${API_PORT}`;
-    const [what, remedy] =
-      error instanceof ApiNotReadyError
-        ? [`${api} serves no objects`, WITHOUT_PLUGIN]
-        : [
-            `this machine cannot reach ${api}`,
-            `If the controllers work, check the route from this machine to ${endpoint}.`,
-          ];
-    const text = `${cluster}: ${what}: ${printable(errorText(error))}`;
+    const { what, remedy } = explainFailure(error, endpoint, isReached);
+    const text = `${cluster}: ${what}: ${printable(errorWithoutRemedy(error))}`;
     throw new ProviderError("unreachable", text, remedy, `cluster ${cluster}`);
   } finally {
     connection.close();

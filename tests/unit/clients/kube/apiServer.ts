@@ -7,7 +7,9 @@ import { createServer } from "node:https";
 import type { Server } from "node:https";
 import { connect } from "node:net";
 import { resolve } from "node:path";
+import { Readable } from "node:stream";
 import { TLSSocket } from "node:tls";
+import { gzipSync } from "node:zlib";
 import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
 
 const fixture = (file: string): string =>
@@ -30,6 +32,10 @@ export interface Request {
   user: string;
 }
 
+/** Kubernetes compresses only answers above this size. */
+const GZIP_BYTES = 128 * 1024;
+
+/** A `Readable` is sent part by part. */
 export type Answer = [status: number, body: object | string];
 
 export interface ApiServer {
@@ -94,8 +100,13 @@ export async function startApiServer(
       };
       api.requests.push(request);
       void Promise.resolve(api.answer(request)).then(([status, body]) => {
+        response.statusCode = status;
+        response.setHeader("content-type", "application/json");
+        if (body instanceof Readable) return void body.pipe(response);
         const text = typeof body === "string" ? body : JSON.stringify(body);
-        response.writeHead(status, { "content-type": "application/json" }).end(text);
+        const packs = text.length > GZIP_BYTES && incoming.headers["accept-encoding"] === "gzip";
+        if (packs) response.setHeader("content-encoding", "gzip");
+        response.end(packs ? gzipSync(text) : text);
       });
     });
   });
