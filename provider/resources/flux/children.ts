@@ -4,7 +4,12 @@
  * so the wait never fails.
  */
 import { endsInTime, within } from "../../../base/wait";
-import { REQUESTED_AT, isRequested, kustomizationPath } from "../../../clients/flux/fluxObjects";
+import {
+  REQUESTED_AT,
+  fluxObjectSchema,
+  isRequested,
+  kustomizationPath,
+} from "../../../clients/flux/fluxObjects";
 import { isAtHealthCheck } from "../../../clients/flux/health";
 import type { Trouble } from "../../../clients/flux/health";
 import { readFlux, sourceTitle, fluxObjectTitle } from "../../../clients/flux/view";
@@ -24,6 +29,8 @@ const NAMED = 5;
 const NESTED_SECONDS = 30;
 /** A chart makes its namespace only after its download. */
 const NAMESPACE_SECONDS = 90;
+/** While one Kustomization is polled, the failure of another one shows after at most this time. */
+const RELIST_MS = 10_000;
 
 const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   labels[`${GROUP}/name`] &&
@@ -41,10 +48,11 @@ export async function awaitFluxChildren(
     deadline: within(context, NAMESPACE_SECONDS).deadline,
   };
   const wait = (limit: PodWaitLimit, isAwaited: (part: Part) => boolean): Promise<void> => {
+    const listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
-        const left = await listUnfinishedChildren(api, root, isAwaited, retry);
+        const left = await listUnfinished(api);
         return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
       },
     };
@@ -64,14 +72,45 @@ interface Retry {
   deadline: number;
 }
 
-/** Empty also if waiting is useless: one has failed, or Flux works on none. */
-export async function listUnfinishedChildren(
-  api: ObjectApi,
+/**
+ * Returns a function that names the unfinished Kustomizations. It lists all of them, and then polls
+ * only one that Flux works on, because the wait goes on at least until that one is done.
+ */
+export function followUnfinishedChildren(
   root: string,
   isAwaited: (part: Part) => boolean,
   retry: Retry,
-): Promise<string[]> {
-  const view = await readFlux(api, ["GitRepository", "Kustomization"]);
+): (api: ObjectApi) => Promise<string[]> {
+  let last: { view: FluxView; left: Trouble[]; until: number } | undefined;
+  return async (api) => {
+    if (!last || Date.now() >= last.until || !(await isStillPending(api, last.view, last.left))) {
+      const view = await readFlux(api, ["GitRepository", "Kustomization"]);
+      const left = await findUnfinished(api, view, root, isAwaited, retry);
+      last = { view, left, until: Date.now() + RELIST_MS };
+    }
+    return last.left.map(({ title, what }) => `${title} ${what}`);
+  };
+}
+
+/** Reads the last pending Kustomization again. Flux tends to finish that one last. */
+async function isStillPending(api: ObjectApi, view: FluxView, left: Trouble[]): Promise<boolean> {
+  const part = view.get(left.findLast(({ state }) => state === "pending")?.title ?? "");
+  if (part === undefined) return false;
+  const found = await api.get(kustomizationPath(part.metadata.namespace, part.metadata.name));
+  if (found === undefined) return false;
+  const title = fluxObjectTitle(part);
+  const now = new Map(view).set(title, { ...fluxObjectSchema.parse(found), kind: part.kind });
+  return fluxTroublesOfRun(now).some((one) => one.title === title && one.state === "pending");
+}
+
+/** Empty also if waiting is useless: one has failed, or Flux works on none. */
+async function findUnfinished(
+  api: ObjectApi,
+  view: FluxView,
+  root: string,
+  isAwaited: (part: Part) => boolean,
+  retry: Retry,
+): Promise<Trouble[]> {
   const top = view.get(root);
   if (top === undefined) return [];
   const awaited = [...view.values()]
@@ -84,8 +123,7 @@ export async function listUnfinishedChildren(
   );
   if (!troubles.some(({ state }) => state === "pending")) return [];
   const left = troubles.filter(({ title }) => awaited.includes(title));
-  if (left.some(({ state }) => state === "failing")) return [];
-  return left.map(({ title, what }) => `${title} ${what}`);
+  return left.some(({ state }) => state === "failing") ? [] : left;
 }
 
 /**
