@@ -20,6 +20,11 @@ export class NoAnswerCache {
   /** `onlyReads`: a process that changes something may repair a target, and remembers nothing. */
   constructor(readonly onlyReads: () => boolean = () => false) {}
 
+  /** Lets the next calls wait for each target again. */
+  forget(): void {
+    this.targets.clear();
+  }
+
   /** Runs the work. Once a call has got no answer, all calls for this key fail with its error. */
   async run<T>(key: string, work: () => Promise<T>): Promise<T> {
     if (!this.onlyReads()) return work();

@@ -156,6 +156,16 @@ export class SiteConnections {
     return host?.maintenance === true ? "in maintenance" : undefined;
   }
 
+  /** Drops all that was read, and keeps the connections. */
+  forgetReads(): void {
+    this.access?.forget();
+    this.silences.forget();
+    for (const guests of this.guests.values()) {
+      for (const { host } of guests.values()) host.forgetFacts();
+    }
+    for (const host of this.hypervisors.values()) host.forgetFacts();
+  }
+
   close(): void {
     this.access?.close();
     for (const guests of this.guests.values()) {

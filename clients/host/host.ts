@@ -94,6 +94,10 @@ export class MachineClient<F extends ProbeTimestamp> {
     return this.transport.stream(new Wait(this.name, call), address, port);
   }
 
+  forgetFacts(): void {
+    this.facts.forget();
+  }
+
   /** Drops connection and facts: the other end may not exist any more. */
   renew(): void {
     this.transport.renew();

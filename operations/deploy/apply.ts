@@ -11,6 +11,7 @@ import { claimEntryKey, diffReviewedPlan } from "../plan/hash";
 import type { PlanHash } from "../plan/hash";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { urnLabel } from "../pulumi/urn";
+import { withSharedLogins } from "../stack/sharedLogins";
 import { CliError, EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
@@ -61,7 +62,9 @@ export function applyCommand(
   flags: ApplyFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
-  return withJobLock(terminal, flags, (onStart) => applyReviewed(terminal, flags, args, onStart));
+  return withJobLock(terminal, flags, (onStart) =>
+    withSharedLogins(() => applyReviewed(terminal, flags, args, onStart)),
+  );
 }
 
 async function applyReviewed(

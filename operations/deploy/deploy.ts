@@ -21,9 +21,11 @@ import { stateAccessRemedy } from "../pulumi/access";
 import { runPulumiUp } from "../pulumi/engine";
 import type { EngineRun, PulumiRunOutput } from "../pulumi/engine";
 import type { EngineDiagnostic } from "../pulumi/events";
+import { isResource } from "../pulumi/resources";
 import { refuseLockedStack } from "../pulumi/stackLock";
 import { watchState, exportAfterSuccessfulUp } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
+import { keepLoginsOf } from "../stack/sharedLogins";
 import { parseStackExport } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
@@ -146,7 +148,10 @@ async function takeBaselineOfPlan(
   state: StackState | undefined,
 ): Promise<DeployedSite["before"]> {
   if (model.changes.length === 0 || deployment.isStep === true) return "unchanged";
-  return openSiteForBaseline(terminal, deployment, { state, leftOut });
+  const read = () => openSiteForBaseline(terminal, deployment, { state, leftOut });
+  // Any other change may restart a machine, which would leave a dead connection.
+  const isOnlyCommit = model.changes.every((one) => isResource(one, "GitSeed", "FluxHandOver"));
+  return isOnlyCommit ? keepLoginsOf(read) : read();
 }
 
 /** Runs `pulumi up` with its progress, bound to the confirmation. */

@@ -2,6 +2,7 @@
 import type { PlannedEffects } from "../ending/compare";
 import { withLockCleanup } from "../lock/jobLock";
 import type { EngineTarget } from "../pulumi/engine";
+import { withSharedLogins } from "../stack/sharedLogins";
 import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
@@ -24,7 +25,7 @@ export function upCommand(
   flags: UpFlags,
   args: readonly string[],
 ): Promise<ExitCode> {
-  if (flags.takeOver !== true) return deployAndEnd(terminal, flags, args);
+  if (flags.takeOver !== true) return withSharedLogins(() => deployAndEnd(terminal, flags, args));
   return withObjectAdoption(terminal, { ...flags, args }, (settings, check) =>
     deployAndEnd(terminal, { ...flags, settings }, args, check),
   );

@@ -24,7 +24,7 @@ import type { FaultAndRemedy } from "../../contract/faults";
 import type { Notice } from "../../contract/notices";
 import { inputs as hypervisorInputs } from "../../contract/resources/hypervisor";
 import { MOVING_STATUS } from "../../contract/resources/vm";
-import { HostPool } from "../../provider/lifecycle/pool";
+import type { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { lookAtForgottenHost } from "../../observation/returnedHosts";
 import { hostHasStackRecords, lostRecordsError } from "../../observation/stackRecords";
@@ -43,6 +43,7 @@ import { hostOrphans } from "./orphans";
 import type { Orphan } from "./orphans";
 import { observeRetention } from "./releasedVolumes";
 import type { RetentionStatus } from "./releasedVolumes";
+import { releaseHostPool, takeHostPool } from "./sharedLogins";
 import { findResourceHost } from "./stack";
 import type { Stack, StackResource } from "./stack";
 
@@ -116,11 +117,11 @@ export class StackObserver {
     protected readonly state: Stack,
     readonly signal: AbortSignal,
   ) {
-    this.pool = new HostPool(state.config);
+    this.pool = takeHostPool(state.config);
   }
 
   close(): void {
-    this.pool.close();
+    releaseHostPool(this.pool);
   }
 
   /** `onStatus` receives each status line that differs from the previous one. */

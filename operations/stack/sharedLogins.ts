@@ -1,0 +1,57 @@
+/**
+ * Lets the phases of one command share their logins. For example, `up` reads the apps, pushes a
+ * commit, and reads them again over the same connections.
+ */
+import { AsyncLocalStorage } from "node:async_hooks";
+import { isDeepStrictEqual } from "node:util";
+import type { ProviderConfig } from "../../base/configSchema";
+import { HostPool } from "../../provider/lifecycle/pool";
+
+interface SharedLogins {
+  /** Whether the current phase leaves its connections open. */
+  isKeeping: boolean;
+  kept?: HostPool | undefined;
+}
+
+const ofCommand = new AsyncLocalStorage<SharedLogins>();
+
+/** Runs a command, and then closes the connections that no phase has taken over. */
+export async function withSharedLogins<T>(command: () => Promise<T>): Promise<T> {
+  const logins: SharedLogins = { isKeeping: false };
+  try {
+    return await ofCommand.run(logins, command);
+  } finally {
+    logins.kept?.close();
+  }
+}
+
+/** Runs a phase that leaves its connections to the next one. No machine may restart in between. */
+export async function keepLoginsOf<T>(phase: () => Promise<T>): Promise<T> {
+  const logins = ofCommand.getStore();
+  if (logins === undefined) return phase();
+  logins.isKeeping = true;
+  try {
+    return await phase();
+  } finally {
+    logins.isKeeping = false;
+  }
+}
+
+/** The connections that the previous phase has left, without what it has read. Or new ones. */
+export function takeHostPool(config: ProviderConfig): HostPool {
+  const logins = ofCommand.getStore();
+  const kept = logins?.kept;
+  if (logins === undefined || !kept || !isDeepStrictEqual(kept.config, config)) {
+    return new HostPool(config);
+  }
+  logins.kept = undefined;
+  kept.forgetReads();
+  return kept;
+}
+
+/** Closes the connections, unless they are for the next phase. */
+export function releaseHostPool(pool: HostPool): void {
+  const logins = ofCommand.getStore();
+  if (logins?.isKeeping === true && logins.kept === undefined) logins.kept = pool;
+  else pool.close();
+}
