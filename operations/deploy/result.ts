@@ -59,22 +59,25 @@ export function endUp(terminal: Terminal, up: FinishedUp): Promise<ExitCode> {
   const { model, stack, leftOut } = plan;
   const isUnchanged = before === "unchanged";
   const observed = parseObservationNotices(isUnchanged ? plan.notices : run.notices);
+  const words = up.words ?? {
+    good: `${stack} is deployed.`,
+    done: `The plan is applied to ${stack}`,
+    next: `Next: ${cliCommandForStack(flags, nextCommand(model, run.events))}`,
+  };
+  const details = [
+    ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
+    ...staleKubeconfigLines(model),
+  ];
   const ending: Ending = {
-    words: up.words ?? {
-      good: `${stack} is deployed.`,
-      done: `The plan is applied to ${stack}`,
-      next: `Next: ${cliCommandForStack(flags, nextCommand(model, run.events))}`,
-    },
+    words: { ...words, details },
     before,
-    details: [
-      ...(leftOut.length === 0 ? [] : [`Not contacted, and not changed: ${list(leftOut)}`]),
-      ...staleKubeconfigLines(model),
-    ],
-    reported: observed.faults,
-    ...(isUnchanged && { surveys: observed.surveys }),
-    redact: (findings) => hideSecretsInFindings(findings, plan),
-    // Without changes, the warnings of the plan stand right above.
-    isShown: (one) => isUnchanged && model.warnings.some((shown) => isFindingInMessage(one, shown)),
+    run: {
+      ...observed,
+      redact: (findings) => hideSecretsInFindings(findings, plan),
+      // Without changes, the warnings of the plan stand right above.
+      isShown: (one) =>
+        isUnchanged && model.warnings.some((shown) => isFindingInMessage(one, shown)),
+    },
   };
   return openSiteAndEnd(terminal, flags, ending, { state, leftOut }, async (site) => {
     await copyLoneBackups(site, parseObservationNotices(plan.notices).surveys);

@@ -23,8 +23,8 @@ export interface PlannedEffects {
   mayRemoveApps?: boolean;
   /** Present if a node stays down or leaves: the apps that stop with it, as NAMESPACE/NAME. */
   downWithNode?: readonly string[] | undefined;
-  /** Each app must be ready, also one that was not before. */
-  requiresAllApps?: boolean;
+  /** Each finding fails the command, also an app that was not ready before. */
+  requiresHealthySite?: boolean;
   /** Whether the plan has said this of the PVC NAMESPACE/NAME. */
   isClaimChangePlanned?: (claim: string, change: ClaimChange) => boolean;
 }
@@ -51,10 +51,10 @@ export function compareApps(
   after: ClusterSnapshot,
   planned: PlannedEffects,
 ): JudgedApp[] {
-  const { changed = [], downWithNode, requiresAllApps = false } = planned;
+  const { changed = [], downWithNode, requiresHealthySite = false } = planned;
   const judge = (app: UnreadyApp): JudgedApp["duty"] => {
     const { title, object } = app;
-    if (requiresAllApps) return "required";
+    if (requiresHealthySite) return "required";
     if (before?.ready.has(title))
       return downWithNode ? judgeWithoutNode(app, downWithNode) : "required";
     const isNew = before !== undefined && !before.unready.some((one) => one.title === title);

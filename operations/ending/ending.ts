@@ -9,7 +9,7 @@ import { observeAfterRun, tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
 import type { StackFinding } from "../status/findings/finding";
 import { listStackFindings } from "../status/findings/list";
-import { formatStackFinding } from "../status/findingsText";
+import { formatStackFindings } from "../status/findingsText";
 import { withHostsLeftOut } from "../status/observe";
 import { cliCommandForStack } from "../terminal/advice";
 import { EXIT } from "../terminal/errors";
@@ -28,28 +28,26 @@ export interface Ending extends AppCheck {
   words: EndingWords;
   /** What the command has failed to do. Like a regression, it leads to the exit code 5. */
   failures?: readonly StackFinding[];
-  /** Also a fault that the site had before leads to the exit code 5. */
-  failsOnAnyFinding?: boolean;
   /** Further faults of the site that the command has seen. */
   findings?: readonly StackFinding[];
-  /** Lines that belong to each result. */
-  details?: readonly string[];
-  /** The faults that resources have reported. After a change, these resources are read again. */
-  reported?: RunObservations["faults"];
-  /** The surveys of a preview, which still hold if nothing has changed. They save the logins. */
-  surveys?: RunObservations["surveys"];
+  run?: EndedRun;
+}
+
+/** What a run of Pulumi has observed and shown. */
+interface EndedRun extends RunObservations {
   /** Prepares the findings for the screen, for example by hiding secrets. */
-  redact?: (findings: StackFinding[]) => StackFinding[];
+  redact: (findings: StackFinding[]) => StackFinding[];
   /** Whether the plan on the screen has this finding already. */
-  isShown?: (finding: StackFinding) => boolean;
+  isShown: (finding: StackFinding) => boolean;
 }
 
 /** Checks the site, prints the result, and returns the exit code. */
 export async function endCommand(site: OpenSite, ending: Ending): Promise<ExitCode> {
   // Another run need not wait for these apps.
   await site.hosts.pool.clusterLock.release();
-  const { surveys, reported: faults = [], planned } = ending;
-  const known = surveys && coversSite(surveys, site) ? { surveys, faults } : undefined;
+  const { before, planned, run } = ending;
+  // The surveys of a preview still hold if nothing has changed. They save the logins.
+  const known = before === "unchanged" && run && coversSite(run.surveys, site) ? run : undefined;
   // Without a survey, only a look at the apps can tell of them.
   const check = known
     ? ending
@@ -57,7 +55,7 @@ export async function endCommand(site: OpenSite, ending: Ending): Promise<ExitCo
   const apps = await inspectApps(site, check);
   const ofSite = known
     ? judgeSurvey(site, known)
-    : await site.terminal.during("looking at the data", () => surveyAgain(site, faults));
+    : await site.terminal.during("looking at the data", () => surveyAgain(site, run?.faults));
   const isNews = ({ severity, topic }: StackFinding): boolean =>
     topic === "app" ? !looksAtApps(site, check) : severity !== "note";
   // The bucket and the baseline know more about the data of a PVC than its new volume shows.
@@ -80,7 +78,7 @@ const judgeSurvey = ({ state, flags }: OpenSite, survey: RunObservations): Stack
 
 async function surveyAgain(
   site: OpenSite,
-  faults: RunObservations["faults"],
+  faults: RunObservations["faults"] | undefined,
 ): Promise<StackFinding[]> {
   const [ofMembers, survey] = await Promise.all([
     findMembersDown(site),
@@ -114,18 +112,19 @@ function printEnding(
   ending: Ending,
   { regressions, others, access }: Inspection,
 ): ExitCode {
-  const { words, failures = [], findings = [], details = [], redact, isShown } = ending;
+  const { words, failures = [], findings = [], planned, run } = ending;
+  const { details = [] } = words;
   const own = [...failures, ...regressions];
   const all = [...own, ...findings, ...others];
-  const safe = redact?.(all) ?? all;
-  const verdict = formatEndingVerdict(words, safe, cliCommandForStack(flags, "status"), terminal);
-  const listed = safe
-    .filter((one) => isShown?.(one) !== true)
-    .map((one) => formatStackFinding(one, terminal));
+  const safe = run?.redact(all) ?? all;
+  const status = cliCommandForStack(flags, "status");
+  const verdict = formatEndingVerdict(words, safe, status, terminal);
+  const unseen = safe.filter((one) => run?.isShown(one) !== true);
+  const listed = formatStackFindings(unseen, terminal);
   const lines =
     safe.length === 0
       ? [verdict, ...details, ...access]
       : [...details, ...access, ...listed, verdict];
   terminal.print(lines.join("\n"));
-  return (ending.failsOnAnyFinding ? all : own).length > 0 ? EXIT.findings : EXIT.done;
+  return (planned?.requiresHealthySite ? all : own).length > 0 ? EXIT.findings : EXIT.done;
 }

@@ -11,6 +11,8 @@ export interface EndingWords {
   done: string;
   /** Follows the good result: `Next: ...` */
   next?: string;
+  /** Lines that belong to each result. */
+  details?: readonly string[];
 }
 
 /** Only an empty list of findings is green. `status`: that command, as the user must type it. */

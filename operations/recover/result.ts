@@ -28,13 +28,12 @@ export function describeRecoveryEnding(
       wasApiDown: false,
     },
     planned: {
-      requiresAllApps: true,
+      requiresHealthySite: true,
       // A restored cluster can have a PVC that a later commit has deleted.
       isClaimChangePlanned: (claim, change) =>
         change === "deleted" && isReplaced && !facts.stated.includes(claim),
     },
     failures,
     hasWaited: !areAppsReady,
-    failsOnAnyFinding: true,
   };
 }

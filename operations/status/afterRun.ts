@@ -1,35 +1,43 @@
-/** Observes what the last lines of `up` need: the data of the stack, and the faults that remain. */
+/** Observes what the last lines of a command need: the data of the stack, and its faults. */
 import { asUnread } from "../../base/reading";
 import type { Notice } from "../../contract/notices";
 import { takeDataSurvey } from "../../observation/data";
 import type { DataSurvey } from "../../observation/data";
-import { ownResourceType } from "../pulumi/resources";
+import { isResource, ownResourceType } from "../pulumi/resources";
 import { urnLabel } from "../pulumi/urn";
 import { giteaClaimInState } from "../stack/giteaClaim";
+import { withOpenHosts } from "../stack/stackHosts";
 import type { StackHosts } from "../stack/stackHosts";
+import type { ResourceStatus } from "../stack/stackObserver";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import { NOTHING_OBSERVED } from "./findings/observedStack";
 import type { ObservedStack } from "./findings/observedStack";
 import { readClusterBackupDuty } from "./observe";
+import { nameReportSubjects } from "./subjects";
 
 export interface RunObservations {
   faults: readonly Pick<Notice<"fault">, "urn" | "text">[];
   surveys: readonly DataSurvey[];
 }
 
-/** Takes the survey, and reads the resources of `faults` again, which the run may have repaired. */
+/**
+ * Takes the survey, and reads the resources of `faults` again, which the run may have repaired.
+ * `faults` is undefined if no run of Pulumi has looked for any.
+ */
 export async function observeAfterRun(
   hosts: StackHosts,
   state: StackState,
   { directory }: StackFlags,
-  faults: RunObservations["faults"],
+  faults: RunObservations["faults"] | undefined,
 ): Promise<RunObservations> {
-  const suspects = state.resources.filter(({ urn }) => faults.some((one) => one.urn === urn));
+  const suspects = state.resources.filter(({ urn }) => faults?.some((one) => one.urn === urn));
   const surveys = state.resources.map(({ urn, type, inputs }) =>
     takeDataSurvey(hosts.context(urn), ownResourceType({ type }) ?? "", inputs, "claims"),
   );
-  const read = await hosts.observeResources(suspects, directory);
+  const read = faults
+    ? await hosts.observeResources(suspects, directory)
+    : await observeClusterAnew(state, directory, hosts.signal);
   const gaps = read
     .filter(({ condition }) => condition === "unread")
     .map(({ resource, reason }) => asUnread({ part: urnLabel(resource.urn), reason }));
@@ -41,19 +49,36 @@ export async function observeAfterRun(
   };
 }
 
+/**
+ * Reads the cluster as `status` does: etcd, the certificates, and the disks of each member. It
+ * takes new connections, because those of the command remember the guests from before its change.
+ */
+function observeClusterAnew(
+  state: StackState,
+  directory: string,
+  signal: AbortSignal,
+): Promise<ResourceStatus[]> {
+  const cluster = state.resources.filter((one) => isResource(one, "K0sCluster"));
+  return withOpenHosts(state, signal, (hosts) => {
+    hosts.pool.readsAllMembers = true;
+    return hosts.observeResources(cluster, directory);
+  });
+}
+
 export function tabulateRun(
   { faults, surveys }: RunObservations,
-  state: StackState | undefined,
+  state: StackState,
   flags: StackFlags,
 ): ObservedStack {
+  const reports = faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true }));
   return {
     ...NOTHING_OBSERVED,
     ...surveys.find(({ apps }) => apps !== undefined),
     disks: surveys.flatMap(({ disks = [] }) => disks),
     isInRecovery: surveys.some((one) => one.isInRecovery),
-    reports: faults.map(({ urn, text }) => ({ resource: urnLabel(urn), text, isFault: true })),
+    reports: nameReportSubjects(reports, state),
     gaps: surveys.flatMap(({ gaps = [] }) => gaps),
-    giteaClaim: state && giteaClaimInState(state),
-    backupDuty: state && readClusterBackupDuty(state, flags),
+    giteaClaim: giteaClaimInState(state),
+    backupDuty: readClusterBackupDuty(state, flags),
   };
 }

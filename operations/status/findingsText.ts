@@ -1,4 +1,6 @@
 /** The findings of a stack and their verdict, for a terminal and for an issue. Pure. */
+import { getOrCreate } from "../../contract/collections";
+import { ownCommand } from "../../contract/commands";
 import { withRemedyBelow } from "../../contract/faults";
 import { list, plural, shortList } from "../../contract/plural";
 import { safeLine, warningText } from "../terminal/escape";
@@ -7,13 +9,47 @@ import { FINDING_SEVERITIES, hasOnlyNotes, isFaultFinding } from "./findings/fin
 import type { StackFinding } from "./findings/finding";
 
 const MAX_OBJECTS = 3;
+/** Of more findings of one kind, a screen shows only the first few. */
+const MAX_OF_KIND = 8;
+const FIRST_OF_KIND = 5;
 
 export const findingMessage = ({ what, remedy }: StackFinding): string =>
   warningText(withRemedyBelow(what, remedy || undefined));
 
-export const formatStackFinding = (finding: StackFinding, terminal: Terminal): string =>
+const formatStackFinding = (finding: StackFinding, terminal: Terminal): string =>
   `${terminal.paint(isFaultFinding(finding) ? "red" : "yellow", finding.severity)} ` +
   findingMessage(finding);
+
+/** A text for each finding. Many of one kind are counted after the first few. */
+export function formatStackFindings(
+  findings: readonly StackFinding[],
+  terminal: Terminal,
+): string[] {
+  return foldFindings(findings).map((one) => formatStackFinding(one, terminal));
+}
+
+/** Apps are one kind. Other findings are if they differ only in names and numbers. */
+const findingKind = ({ severity, topic, what }: StackFinding): string =>
+  `${severity} ${topic} ${topic === "app" ? "" : what.replace(/\S*[/\d]\S*/g, "")}`;
+
+/** A finding about data always stays: its remedy may be the only hint to where the data is. */
+function foldFindings(findings: readonly StackFinding[]): StackFinding[] {
+  const kinds = new Map<string, StackFinding[]>();
+  for (const one of findings) getOrCreate(kinds, findingKind(one), () => []).push(one);
+  return findings.flatMap((one) => {
+    const kind = kinds.get(findingKind(one)) ?? [];
+    const place = kind.indexOf(one);
+    if (one.topic === "data" || kind.length <= MAX_OF_KIND || place < FIRST_OF_KIND) return one;
+    if (place > FIRST_OF_KIND) return [];
+    const rest = kind.slice(FIRST_OF_KIND);
+    const what = `${rest.length} more of this kind: ${nameFindingObjects(rest)}`;
+    return { ...one, what, remedy: `To see them all: ${ownCommand("status --json")}` };
+  });
+}
+
+/** The last line of a list that is too long for a screen. */
+export const describeRowsLeftOut = (count: number): string =>
+  `and ${count} more. To see them all: ${ownCommand("status --json")}`;
 
 /** `2 faults and 1 note` */
 export function countFindings(findings: readonly StackFinding[]): string {
@@ -53,6 +89,6 @@ export function formatFindingsAndVerdict(
   findings: readonly StackFinding[],
   terminal: Terminal,
 ): string {
-  const paragraphs = findings.map((one) => formatStackFinding(one, terminal));
+  const paragraphs = formatStackFindings(findings, terminal);
   return [...paragraphs, formatVerdict(findings, terminal)].join("\n\n");
 }

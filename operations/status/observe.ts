@@ -16,6 +16,7 @@ import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import { findSharedClockOffset, tabulateStack, unreadHypervisors } from "./findings/observedStack";
 import type { ClusterBackupDuty, ObservedStack } from "./findings/observedStack";
+import { nameReportSubjects } from "./subjects";
 
 /** Undefined after an interruption, which makes hosts look unreachable. */
 export async function observeStack(
@@ -63,6 +64,7 @@ async function readStack(
   const check = knownValue(apps?.dailyCheck);
   return {
     ...tables,
+    reports: nameReportSubjects(tables.reports, state),
     returnedHosts,
     heldBackVms,
     pendingHostEdits: silent.length > 0 ? findPendingHostEdits(state, flags) : {},

@@ -29,7 +29,7 @@ import type {
 import { hasOneNextStep } from "./findings/recovery";
 import { driftedSiteKeys } from "./findings/resources";
 import type { ServiceStatus } from "./findings/services";
-import { formatFindingsAndVerdict } from "./findingsText";
+import { describeRowsLeftOut, formatFindingsAndVerdict } from "./findingsText";
 import {
   RELEASED_PV_COLUMNS,
   lostVolumesText,
@@ -37,6 +37,9 @@ import {
   describeReleasedRoom,
   pvRetentionText,
 } from "./volumesText";
+
+/** Of a table that grows with the apps. The findings name what is wrong in the other rows. */
+const MAX_APP_ROWS = 20;
 
 export function statusText(
   stack: ObservedStack,
@@ -53,20 +56,25 @@ export function statusText(
       ? ""
       : `${title}:\n${formatTable(head, safe, terminal.screen?.columns)}`;
   };
+  const capped: Titled = (title, head, rows) => {
+    const table = titled(title, head, rows.slice(0, MAX_APP_ROWS));
+    const rest = rows.length - MAX_APP_ROWS;
+    return rest > 0 ? `${table}\n${describeRowsLeftOut(rest)}` : table;
+  };
   const advises = !hasOneNextStep(stack);
   const sections = [
     clusterText(stack),
     titled("Hypervisors", HOST_COLUMNS, knownRows(hypervisors).map(hostRow)),
     titled("VMs", VM_COLUMNS, knownRows(vms).map(vmRow)),
     titled("Members of the cluster", MEMBER_COLUMNS, knownRows(members).map(memberRow)),
-    titled(
+    capped(
       "Services of the type LoadBalancer",
       SERVICE_COLUMNS,
       knownRows(services).map(serviceRow),
     ),
-    apps ? claimSection(apps, titled, now) : "",
+    apps ? claimSection(apps, capped, now) : "",
     describeDailyCheck(knownValue(apps?.dailyCheck), now),
-    ...(volumes ? volumeSections(volumes, apps, titled, advises, now) : []),
+    ...(volumes ? volumeSections(volumes, apps, capped, advises, now) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),

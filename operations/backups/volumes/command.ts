@@ -91,8 +91,7 @@ function describeResults(
   const isClaimChangePlanned = (claim: string, change: ClaimChange): boolean =>
     reserved.includes(claim) || attached.isClaimChangePlanned?.(claim, change) === true;
   return {
-    words: { good: `${done}.`, done },
-    details: results.flatMap(describeDetails),
+    words: { good: `${done}.`, done, details: results.flatMap(describeDetails) },
     planned: { ...attached, isClaimChangePlanned },
   };
 }

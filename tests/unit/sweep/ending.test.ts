@@ -3,6 +3,7 @@ import { openSiteAndEnd } from "../../../operations/ending/ending";
 import { restartCommand } from "../../../operations/machines/restart";
 import { findDataStillMissing } from "../../../operations/recover/claimSteps";
 import { describeRecoveryEnding } from "../../../operations/recover/result";
+import { statusCommand } from "../../../operations/status/command";
 import { parseProviderConfig } from "../../../base/parseConfig";
 import { ONE, THREE } from "../../remedies/cluster/common";
 import { members } from "../../remedies/cluster/site";
@@ -42,6 +43,19 @@ describe("restart", () => {
     const { whole, violations } = await sweepRestart(await siteWithApp(), "kw2");
     expect(whole.gains).toEqual(["green: kw2 runs again.", "exit code 0", "a drain"]);
     expect(violations).toEqual([]);
+  });
+
+  test("ends with the full disk of another worker, and names it as status does", async () => {
+    const site = await siteWithApp();
+    site.machines.disk("kw1").used = [97, 1];
+    const restart = await site.command((terminal, flags) =>
+      restartCommand(terminal, ["kw2"], { ...flags, yes: true }),
+    );
+    const status = await site.command((terminal, flags) =>
+      statusCommand(terminal, { ...flags, json: false }),
+    );
+    expect(restart.text).toMatch(/^fault kw1: .* nearly full[^]*The site has 1 fault: kw1\./m);
+    expect(status.text).toMatch(/^1 fault\b.*: kw1\b/m);
   });
 
   soakTest("during which a PVC goes", async () => {

@@ -153,7 +153,7 @@ describe("the faults of the stack", () => {
   const gone = { claim: "shop/data", data: "gone" };
   const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
   test.each([
-    ["FluxHandOver flux", fault],
+    ["Flux", fault],
     ["data of shop/data", { kind: "survey", urn, survey: { apps: appsWith({ claims: [gone] }) } }],
     [
       "disk of hv1",

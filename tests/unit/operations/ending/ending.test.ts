@@ -110,7 +110,7 @@ describe("an app that was not ready", () => {
   });
 
   test("fails a recovery", async () => {
-    expect((await site.around(nothing, { planned: { requiresAllApps: true } })).code).toBe(5);
+    expect((await site.around(nothing, { planned: { requiresHealthySite: true } })).code).toBe(5);
   });
 });
 
@@ -183,7 +183,8 @@ test.each([
 
 test("an unchanged site is read if its preview has taken no survey", async () => {
   site.list(DEPLOYMENTS, workload("web"));
-  const { last } = await site.around(nothing, { before: "unchanged", surveys: [] });
+  const run = { faults: [], surveys: [], redact: (all: object[]) => all, isShown: () => false };
+  const { last } = await site.around(nothing, { before: "unchanged", run });
   expect(last).toContain("Not ready: Deployment shop/web.");
 });
 
@@ -231,7 +232,7 @@ describe("a failed read", () => {
 const fault = asFault("health", "Gitea", "Gitea lacks your commit");
 test.each([
   [{ findings: [fault] }, 0],
-  [{ findings: [fault], failsOnAnyFinding: true }, 5],
+  [{ findings: [fault], planned: { requiresHealthySite: true } }, 5],
   [{ failures: [fault] }, 5],
 ])("the command's own fault is never green: %j", async (ending, expected) => {
   const { code, text } = await site.around(nothing, ending);

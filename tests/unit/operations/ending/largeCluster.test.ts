@@ -67,6 +67,16 @@ test("an app that breaks during the wait for another one is found", async () => 
   expect([code, last]).toEqual([5, expect.stringContaining("1 fault: Deployment team-1/app-1.")]);
 });
 
+test("400 apps that are down are counted, and the first are named", async () => {
+  const { text, last } = await site.around(() => site.setReady(400, false));
+  expect(text).toMatch(
+    /app-4: .*\n.*\nfault 395 more of this kind: .*app-5, .*\n.* status --json\n/,
+  );
+  expect(last).toContain("400 faults");
+  expect(text.split("\n")).toHaveLength(13);
+  expect(site.wholeLists("/api/v1/pods")).toBe(3);
+});
+
 test("the wait for Flux reads one Kustomization, and ends when that is applied", async () => {
   const applied = { observedGeneration: 1, lastAppliedRevision: "main@sha1:a" };
   const [late] = ["late", "other"].map((name) =>
