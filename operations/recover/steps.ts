@@ -2,12 +2,12 @@
  * Carries out the plan of a recovery. Each step can be repeated: after an interruption, the command
  * plans again, and takes what is left.
  */
-import { endsInTime, pollUntilSettled, within } from "../../base/wait";
-import { findUnreadyWorkloads, listAllWorkloads } from "../../clients/apps/unready";
+import { endsInTime } from "../../base/wait";
 import { ownCommand } from "../../contract/commands";
 import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import { removeRecoveryRecord, writeRecoveryRecord } from "../../observation/recoveryRecord";
+import { awaitApps } from "../ending/watch";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
@@ -30,8 +30,6 @@ import { isRecordRecent } from "./record";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
 import { giveUpLostImages, markJudgedVms, markReplacedVms, setAbandonedVmsAside } from "./vmSteps";
-
-const APPS_SECONDS = 300;
 
 export interface RecoveryOutcome {
   /** What is still missing. */
@@ -60,7 +58,7 @@ export async function carryOutRecovery(
   await markReplacedVms(recovery);
   const failed = await giveClaimsTheirData(recovery);
   const missing = await findDataStillMissing(recovery, failed);
-  const areAppsReady = missing.claims.length === 0 && (await awaitApps(recovery));
+  const areAppsReady = missing.claims.length === 0 && (await awaitAllApps(recovery));
   const onDisks = await findDataLeftOnDisks(recovery);
   const withoutBackup = await backUpAgain(recovery, missing.claims);
   const unsettled = await deployUntilSettled(recovery);
@@ -106,18 +104,19 @@ async function deployWithoutData(recovery: Recovery): Promise<void> {
 }
 
 /** The backups need each app's volume. Returns whether all are ready in time. */
-async function awaitApps(recovery: Recovery): Promise<boolean> {
+async function awaitAllApps(recovery: Recovery): Promise<boolean> {
   if (recovery.model.cluster === undefined) return true;
   return withSiteHosts(recovery, async (context) => {
-    const objects = context.pool.cluster().objects(context);
-    let areReady = false;
-    const look = async (): Promise<void> => {
-      const [first] = await findUnreadyWorkloads(objects, await listAllWorkloads(objects));
-      if (first !== undefined) context.status(`waiting for the ${first.workload}`);
-      areReady = first === undefined;
+    const wait = {
+      api: () => context.pool.cluster().objects(context),
+      signal: context.signal,
+      since: Date.now(),
+      onWaiting: (apps: string) => context.status(`waiting for ${apps}`),
     };
-    const pace = { ...within(context, APPS_SECONDS), pauseMs: 2000 };
-    const ready = pollUntilSettled(pace, look, () => areReady);
+    let areReady = false;
+    const ready = awaitApps(wait, undefined, { requiresHealthySite: true }).then(({ apps }) => {
+      areReady = apps.length === 0;
+    });
     await withClusterApi(context, "the apps", () => endsInTime(ready));
     context.signal.throwIfAborted();
     return areReady;
