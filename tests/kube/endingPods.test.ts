@@ -4,13 +4,14 @@
  */
 import type { Server } from "node:net";
 import { errorText } from "../../base/errors";
-import { KubeRestClient } from "../../clients/kube/objectClient";
+import { KubeRestClient, parseKubeObject } from "../../clients/kube/objectClient";
 import { getPersistentVolume, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import type { JsonMap } from "../../gitops/tree/json";
 import { reattachSiblings, reattachVolume } from "../../operations/backups/volumes/reattach";
 import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
+import { takeSnapshotOfApp } from "../../operations/ending/snapshot";
 import { startClaimEmpty } from "../../operations/recover/cluster/emptyClaim";
 import { removeLostMembers } from "../../provider/commands/recover";
 import {
@@ -399,4 +400,23 @@ describe("a PVC that is being deleted", () => {
     await reattach(claim);
     await expectKept(claim, volume);
   });
+});
+
+test("the wait for an app reads only that workload and its pods", async () => {
+  const namespace = "awaited";
+  await storage.addNamespace(namespace);
+  const deploymentOf = (name: string) => ({
+    ...replicaSetOf({ namespace, name }, podSpec()),
+    kind: "Deployment",
+  });
+  for (const name of ["web", "other"]) {
+    const metadata = { namespace, name, labels: { app: name } };
+    await storage.apply(deploymentOf(name));
+    await storage.apply({ apiVersion: "v1", kind: "Pod", metadata, spec: podSpec() });
+  }
+  const app = parseKubeObject(deploymentOf("web"));
+  const { unready } = await takeSnapshotOfApp(cluster.access.objects(limits()), app);
+  expect(unready).toMatchObject([
+    { title: "Deployment awaited/web", pod: { metadata: { name: "web" } } },
+  ]);
 });

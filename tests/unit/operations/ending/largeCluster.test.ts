@@ -16,7 +16,7 @@ function largeSite() {
     objects.add("deployments", workload(`app-${index}`, { readyReplicas: 1 }, metadata));
     objects.add("pods", pod(`app-${index}`, READY, {}, metadata));
   }
-  const traffic = { paths: [] as string[], bytes: 0 };
+  const traffic: { paths: string[]; bytes: number } = { paths: [], bytes: 0 };
   jest.spyOn(site.api, "request").mockImplementation((_, { method, path }) => {
     const body = JSON.stringify(objects.answer(method, path));
     traffic.paths.push(path);
