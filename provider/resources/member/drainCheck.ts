@@ -118,7 +118,7 @@ export async function refuseDrainWhileStalled(
   if (names.some((name) => isController(members[name]?.role))) return;
   const refusals = (await observeStalls(context, "leaders")).map((stall) => ({
     what: `the stalled ${stall.program} on ${stall.vm}: no evicted pod would start again`,
-    remedy: describeStall(stall).remedy,
+    remedy: describeStall(stall).remedy.replaceAll("\n", "\n  "),
   }));
   reportDrainForecast(context, names, { refusals: refusals.slice(0, 1), delays: [] }, condition);
 }

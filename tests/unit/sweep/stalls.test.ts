@@ -40,6 +40,7 @@ test("no pod is evicted until the controller has restarted, as the refusal advis
   stallBefore(site.objects, STALLS[0], () => undefined);
   const { text } = await restart("kw1");
   expect(text).toMatch(/kw1 cannot be drained, .* stalled kube-controller-manager[^]*restart kc1/);
+  expect(text).toContain("\n  To start it again: ");
   expect(site.objects.evicted).toEqual([]);
 
   expect((await restart("kc1")).text).toContain("kc1 has restarted");

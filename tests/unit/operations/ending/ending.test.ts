@@ -81,6 +81,7 @@ describe("an app that was ready", () => {
   test("may be removed by its operator", async () => {
     const ownerReferences = [{ kind: "CephCluster", name: "ceph" }];
     site.list(DEPLOYMENTS, workload("crash", { readyReplicas: 1 }, { ownerReferences }));
+    site.list(PODS, pod("crash", READY));
     expect((await site.around(() => site.list(DEPLOYMENTS))).code).toBe(0);
   });
 
