@@ -132,11 +132,14 @@ soakDescribe("recover", () => {
     expect(await marks()).not.toContain("too-late");
   });
 
-  test("the dead host returns with its old controllers, and status reports that", async () => {
+  test("the dead host returns, keeps its old controllers off, and status says so", async () => {
     await reviveHost("hv1");
     const status = await program("status");
     await reinstallHosts("hv1");
-    expect(status).toMatchObject({ code: 5, text: expect.stringContaining("hv1 is back") });
+    expect(status).toMatchObject({
+      code: 0,
+      text: expect.stringContaining("hv1 is back, and keeps"),
+    });
   });
 
   test("the last host has a new key and no backup: a new cluster is offered", async () => {
