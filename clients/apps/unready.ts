@@ -77,10 +77,22 @@ export function selectUnreadyApps(
     const isDown = !running.has(title) && own.some(isAppPod);
     return own.slice(0, 1).map((pod) => ({ title, state, object: pod, pod, isDown }));
   });
-  const ofWorkloads = workloads.flatMap((one) => judgeWorkload(one, serving, waiting) ?? []);
+  const ofWorkloads = workloads
+    .flatMap((one) => judgeWorkload(one, serving, waiting) ?? [])
+    .map((app) => withFinalizerCause(app, pods));
   return [...ofWorkloads, ...ofOtherOwners].map((app) =>
     app.pod && isSilent(app.pod) ? { ...app, cause: describeSilentPod(app.pod) } : app,
   );
+}
+
+/** A StatefulSet replaces a deleted pod only when it is gone, which a finalizer can prevent. */
+function withFinalizerCause(app: UnreadyApp, pods: readonly KubeObject[]): UnreadyApp {
+  if (app.pod !== undefined || app.object.kind !== "StatefulSet") return app;
+  const own = pods.filter(isPodOf(app.object)).map(parsePod);
+  const held = own.find(({ isTerminating, finalizers }) => isTerminating && finalizers);
+  if (held?.finalizers === undefined) return app;
+  const names = held.finalizers.join(", ");
+  return { ...app, cause: `pod ${held.name}: it is deleted, but has the finalizer ${names}` };
 }
 
 const describeSilentPod = (pod: KubeObject): string =>
