@@ -60,7 +60,7 @@ async function measureRound(): Promise<Record<Row, Pair>> {
 }
 
 /** Changes one key of the app's ConfigMap, and returns its value. */
-async function commitNewValue(): Promise<string> {
+export async function commitNewValue(): Promise<string> {
   const value = `at-${Date.now()}`;
   const text = readFileSync(MANIFEST, "utf8");
   writeFileSync(

@@ -24,6 +24,7 @@ import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
 import { Stack } from "./stack";
 import { measureStarts } from "./starts";
+import { measureTraffic, trafficTable } from "./traffic/measure";
 import { measureTree, treeTable } from "./tree";
 
 async function main(): Promise<void> {
@@ -45,6 +46,8 @@ async function figures(options: Options): Promise<string> {
       return print(figuresOf(await measured(measureNoop)), table);
     case "commands":
       return print(await measureCommands(options), commandsTable);
+    case "traffic":
+      return print(await measureTraffic(options), trafficTable);
     case "backups":
       return print(await measureBackups(options), backupsTable);
     case "starts":

@@ -6,6 +6,7 @@ import type { Inputs } from "../lab/contract/nixos/real";
 const NAMES = [
   "noop",
   "commands",
+  "traffic",
   "starts",
   "evaluation",
   "cluster",
@@ -36,6 +37,8 @@ export const USAGE =
   "usage: npm run bench -- [--only SUBJECT] [--sizes 3,30] [--rounds 3] [--json]\n" +
   "       --only   noop (default): passes without changes; starts: starts of VMs (--sizes 20);\n" +
   "                commands: pulumi-microvm up, compared with Pulumi, after npm run lab;\n" +
+  "                traffic: requests, bytes, logins and round trips of each command, after\n" +
+  "                npm run lab. It leaves a large cluster (--sizes 300 namespaces);\n" +
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
   "                copies: copy up of 1+1, compared with a plain up;\n" +
@@ -66,6 +69,7 @@ interface SubjectOptions {
 const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   noop: { defaultSizes: "3,30,100", mostVms: 2 * MOST_VMS_PER_HOST },
   commands: { defaultSizes: "3", mostVms: 3 },
+  traffic: { defaultSizes: "300", mostVms: 1000 },
   starts: { defaultSizes: "20", mostVms: MOST_VMS_PER_HOST },
   evaluation: { defaultSizes: "30", mostVms: 200 },
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
@@ -121,7 +125,7 @@ function subject(text: string): Subject {
   if (known !== undefined) return known;
   const names =
     "noop, starts, evaluation, cluster, bootstrap, copies, move, images, backups, commands, " +
-    "help, tree or forecast";
+    "traffic, help, tree or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

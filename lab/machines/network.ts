@@ -10,7 +10,7 @@ import { labName, stateDirectory } from "../paths";
 import { changeState, loadState } from "./state";
 
 const OPERATOR_NAMESPACE = `${labName}-op`;
-const OPERATOR_ADDRESS = "198.18.0.1/24";
+export const OPERATOR_ADDRESS = "198.18.0.1/24";
 /** The alias of the loopback device in each namespace of this lab. */
 const MARK = `lab-${hashOf(stateDirectory)}`;
 /** The type of the file system of a namespace, from statfs(2). */
