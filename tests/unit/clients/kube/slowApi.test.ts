@@ -87,10 +87,10 @@ test("a list that stops in the middle is an error", async () => {
 
 async function failureOfPausedApi(...others: ApiConnection[]): Promise<string> {
   api.answer = () => never;
-  const failure = listPods(...others).catch(String);
+  const failure = listPods(...others).then(() => "it has answered", String);
   await until(() => api.requests.length > 0);
   await jest.advanceTimersByTimeAsync(19_000);
-  return String(await failure);
+  return failure;
 }
 
 test("an API that pauses is called slow, and nothing advises a recovery", async () => {
