@@ -18,6 +18,13 @@ IFF_TUN_NO_PI = 0x1001
 address = sys.argv[1]
 one_way_seconds = float(sys.argv[2]) / 2000
 loss = float(sys.argv[3]) / 100
+SETTINGS = {
+    "conf/slow/accept_local": "1",
+    "conf/slow/forwarding": "1",
+    "conf/fabric/forwarding": "1",
+    # Linux does not forward a packet that it has already matched with a socket.
+    "ip_early_demux": "0",
+}
 RULES = [
     f"priority 10 iif fabric to {address} ipproto tcp table 100",
     "priority 20 table local",
@@ -46,9 +53,9 @@ def relay(tun):
 
 device = os.open("/dev/net/tun", os.O_RDWR)
 fcntl.ioctl(device, TUNSETIFF, struct.pack("16sH", b"slow", IFF_TUN_NO_PI))
-for setting in ["slow/accept_local", "slow/forwarding", "fabric/forwarding"]:
-    with open(f"/proc/sys/net/ipv4/conf/{setting}", "w") as file:
-        file.write("1")
+for setting, value in SETTINGS.items():
+    with open(f"/proc/sys/net/ipv4/{setting}", "w") as file:
+        file.write(value)
 ip("link set slow up txqueuelen 10000")
 ip(f"route add 198.18.0.0/15 dev slow src {address} table 100")
 for rule in RULES:

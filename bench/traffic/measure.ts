@@ -47,6 +47,8 @@ interface Traffic {
 
 export async function measureTraffic({ sizes: [namespaces = 1] }: Options): Promise<Traffic[]> {
   await requireSmallLab();
+  const up = inOperator(["pulumi-microvm", "up", "--yes"]);
+  await step("up, unmeasured", () => run(up, inLab()));
   const directory = mkdtempSync(join(tmpdir(), "microvm-bench-"));
   try {
     const measure = (lab: string, commands = COMMANDS) => measureEach(directory, lab, commands);
