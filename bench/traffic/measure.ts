@@ -132,8 +132,14 @@ async function fillCluster(directory: string, namespaces: number): Promise<void>
   await Promise.all(shares.map((share, writer) => create(`share-${writer}`, share)));
 }
 
-export const trafficTable = (all: readonly Traffic[]): string =>
-  aligned([
-    ["lab", "command", "s", "requests", "MB", "logins", "round trips"],
-    ...all.map((one) => Object.values(one).map(String)),
+export function trafficTable(all: readonly Traffic[]): string {
+  const row = (lab: string, command: string, figures: (string | number)[]): string[] => [
+    lab.padEnd(25),
+    command.padEnd(16),
+    ...figures.map(String),
+  ];
+  return aligned([
+    row("lab", "command", ["s", "requests", "MB", "logins", "trips"]),
+    ...all.map(({ lab, command, ...figures }) => row(lab, command, Object.values(figures))),
   ]);
+}
