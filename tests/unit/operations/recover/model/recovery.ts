@@ -141,14 +141,16 @@ export class Recovery {
 
   /** `markJudgedVms`: the disks of the kept VMs first, and then one host after another. */
   private isKilledBetweenMarks({ survey, losses }: MachinePlan) {
-    const { world, dice, view } = this;
+    const { world, dice } = this;
     if (world.hasEarlierRelease) return false;
     const isKilled = dice.chance(0.1);
     const reached = <T>(all: T[]) => all.filter(() => !isKilled || dice.chance(0.5));
     const { marks, kept } = planVmMarks(survey, losses, world.drawVmId);
     const written = reached(kept);
-    for (const { name, identity } of written) {
-      const vm = view.places[namedVms(name)[0]].vms[namedVms(name)[0]];
+    for (const { name, host, identity } of written) {
+      const vm = world.hosts
+        .flatMap(listVms)
+        .find((one) => one.name === name && one.host.name === host);
       Object.assign(vm ?? {}, { identity, born: world.births.get(identity.vmId) });
     }
     for (const host of written.length < kept.length ? [] : reached(world.openHosts)) {
