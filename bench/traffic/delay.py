@@ -32,11 +32,11 @@ RULES = [
 ]
 
 
-def ip(words):
+def ip(words: str) -> None:
     subprocess.run(["ip", *words.split()], check=True)
 
 
-def relay(tun):
+def relay(tun: int) -> None:
     queue = collections.deque()
     while True:
         timeout = max(0, queue[0][0] - time.monotonic()) if queue else None

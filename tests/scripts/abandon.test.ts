@@ -201,6 +201,46 @@ test("a lost state takes over a VM that the site stops, but not one that is kept
   await expect(stack.up(FIRST)).rejects.toThrow(/may have replaced this kc1: a VM that is kept/);
 });
 
+describe("with a bucket", () => {
+  const path = process.env["PATH"];
+  afterEach(() => {
+    process.env["PATH"] = path;
+    jest.spyOn(hosts, "config").mockRestore();
+  });
+
+  /** Without marks, restic finds a wrong password. */
+  function serveMarks(marks?: string) {
+    const snapshots = JSON.stringify([{ id: "2", time: "", paths: [], tags: [marks] }]);
+    const answers = `case $1 in cat) echo '{"id":"1"}' ;; snapshots) echo '${snapshots}' ;; esac`;
+    const directory = hv1.path("operator");
+    fs.mkdirSync(directory, { recursive: true });
+    const script = `#!/bin/sh\n${marks === undefined ? "exit 12" : answers}\n`;
+    fs.writeFileSync(`${directory}/restic`, script, { mode: 0o755 });
+    process.env["PATH"] = `${directory}:${path ?? ""}`;
+    const config = { ...hosts.config(), backupRepository: "s3:https://s3.invalid/lab" };
+    jest.spyOn(hosts, "config").mockReturnValue(config);
+  }
+
+  test("its marks refuse a takeover, and so does a bucket that cannot be read", async () => {
+    forgetVm();
+    serveMarks("kc1=1/ab/0/0");
+    await expect(stack.up(FIRST)).rejects.toThrow("the site has replaced this kc1");
+    serveMarks();
+    await expect(stack.up(FIRST)).rejects.toThrow(/only the bucket[^]*recover --keep kc1 --skip/);
+  });
+
+  test("new disks outrank the marks that a destroy has left there", async () => {
+    await stack.up({
+      ...FIRST,
+      "Volume kc1-var": { ...FIRST["Volume kc1-var"], onDelete: "delete" },
+    });
+    await stack.destroy();
+    serveMarks("kc1=1/ab/0/0");
+    await stack.up(FIRST);
+    expect(await identityOnHv1()).toMatchObject({ generation: 2, replacedIds: ["0", "ab"] });
+  });
+});
+
 test("movedFrom does not start a namesake of a VM whose host is forgotten", async () => {
   const onHv1 = new Map(stack.state);
   stack.restore(new Map());

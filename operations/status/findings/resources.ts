@@ -44,6 +44,12 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
       const { resource, condition } = one;
       const drifted = driftBesidesClock(stack, one);
       if (condition === "drifted" && drifted.length === 0) return [];
+      const silent = drifted.flatMap((path) => /^unavailable\.(.*)/.exec(path)?.[1] ?? []);
+      if (silent.length > 0 && silent.length === drifted.length) {
+        return silent.map((name) =>
+          asFault("drift", name, `The API of ${name} has not answered.`, DRIFT_REMEDY),
+        );
+      }
       const what = `${resource}: ${condition} ${driftedSiteKeys(resource, drifted)}`.trimEnd();
       return asFault("drift", resource, what, DRIFT_REMEDY);
     }),

@@ -537,3 +537,11 @@ test.each([
   expect(findings.filter(({ topic }) => topic === "app")).toMatchObject([{ severity }]);
   expect(statusOf(stack).isFine).toBe(severity === "note");
 });
+
+test("a controller whose API has not answered is named, and not its resource", () => {
+  const cluster = { ...OK, resource: "K0sCluster lab", hypervisor: "", condition: "drifted" };
+  const stack = { ...healthyStack(), others: [{ ...cluster, drifted: ["unavailable.kc1"] }] };
+  expect(listStackFindings(stack, Date.now())).toMatchObject([
+    { severity: "fault", object: "kc1", what: "The API of kc1 has not answered." },
+  ]);
+});
