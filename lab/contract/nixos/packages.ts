@@ -39,7 +39,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   systemd: "bootctl busctl journalctl networkctl systemctl systemd-detect-virt systemd-run udevadm",
   "util-linux": `blkdiscard blkid blockdev fallocate findmnt flock ionice logger losetup lsblk mount
     mountpoint nsenter setpriv setsid umount unshare wipefs`,
-  xfsprogs: "mkfs.xfs xfs_admin xfs_db xfs_growfs xfs_logprint",
+  xfsprogs: "mkfs.xfs xfs_admin xfs_db xfs_growfs xfs_logprint xfs_repair",
   zstd: "zstd",
 };
 
