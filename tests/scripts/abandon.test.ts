@@ -229,6 +229,15 @@ describe("with a bucket", () => {
     await expect(stack.up(FIRST)).rejects.toThrow(/only the bucket[^]*recover --keep kc1 --skip/);
   });
 
+  test("new disks are made without a bucket that cannot be read, with a warning", async () => {
+    const onDelete = "delete";
+    await stack.up({ ...FIRST, "Volume kc1-var": { ...FIRST["Volume kc1-var"], onDelete } });
+    await stack.destroy();
+    serveMarks();
+    await stack.up(FIRST);
+    expect(stack.warnings.join()).toMatch(/only the bucket can tell.*new disks are made without/);
+  });
+
   test("new disks outrank the marks that a destroy has left there", async () => {
     await stack.up({
       ...FIRST,

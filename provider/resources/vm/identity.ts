@@ -1,6 +1,6 @@
 /** Gives the disks of a VM their identity, and refuses to take over or start abandoned ones. */
 import { randomBytes } from "node:crypto";
-import { ProviderError, isUnanswered } from "../../../base/errors";
+import { ProviderError, errorText, isUnanswered } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { getOrCreate } from "../../../contract/collections";
@@ -75,7 +75,12 @@ async function readMarksAfterDestroy(
   onHosts: readonly VmMark[],
 ): Promise<VmMark[]> {
   if (onHosts.length > 0 || process.env[RECOVERY_ENV]) return [];
-  const marks = await readVmMarksInBucket(context, vm).catch(() => []);
+  const marks = await readVmMarksInBucket(context, vm).catch((error: unknown) => {
+    if (context.signal.aborted) throw error;
+    const cause = errorText(error).split("\n")[0] ?? "";
+    context.log.warning(context.urn, `${cause}. Its new disks are made without that knowledge`);
+    return [];
+  });
   return marks.filter((mark) => mark.vm === vm.name);
 }
 
