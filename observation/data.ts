@@ -9,7 +9,7 @@ import { parseUrn } from "../base/urn";
 import type { WireMap } from "../base/wire";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { readAppsStatus } from "./apps";
-import type { AppsDepth, AppsStatus } from "./apps";
+import type { AppsStatus } from "./apps";
 import { listBackups } from "./backups";
 import type { ClusterBackup } from "./backups";
 import type { ReadContext } from "./connections";
@@ -67,7 +67,6 @@ async function surveyResourceData(
   context: ReadContext,
   type: string,
   { host }: WireMap,
-  depth: AppsDepth,
 ): Promise<DataSurvey | undefined> {
   const { pool } = context;
   if (type === "Hypervisor" && typeof host === "string" && pool.closed(host) === undefined) {
@@ -79,30 +78,23 @@ async function surveyResourceData(
     return undefined;
   }
   const [apps, clusterBackups] = await Promise.all([
-    readAppsStatus(context, depth),
+    readAppsStatus(context, "suspects"),
     pool.config.cluster.backup && observeClusterBackups(context),
   ]);
   return { apps, ...(clusterBackups && { clusterBackups }) };
 }
 
-/** The part of the survey that belongs to a resource. Only hosts and the cluster have one. */
-export async function takeDataSurvey(
-  context: ReadContext,
-  type: string,
-  inputs: WireMap,
-  depth: AppsDepth,
-): Promise<DataSurvey | undefined> {
-  const part = `${type} ${parseUrn(context.urn).name}`;
-  const survey = await takeReading(part, surveyResourceData(context, type, inputs, depth));
-  return survey.isRead ? survey.value : { gaps: [survey] };
-}
-
-/** Sends that part to the CLI. A failure goes there too, and does not fail the refresh. */
+/**
+ * Sends the part of the survey that belongs to a resource to the CLI. Only hosts and the cluster
+ * have one. A failure goes there too, and does not fail the refresh.
+ */
 export async function sendDataSurvey(
   context: ReadContext,
   type: string,
   inputs: WireMap,
 ): Promise<void> {
-  const survey = await takeDataSurvey(context, type, inputs, "suspects");
+  const part = `${type} ${parseUrn(context.urn).name}`;
+  const reading = await takeReading(part, surveyResourceData(context, type, inputs));
+  const survey = reading.isRead ? reading.value : { gaps: [reading] };
   if (survey !== undefined) context.log.notice({ kind: "survey", urn: context.urn, survey });
 }

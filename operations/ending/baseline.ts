@@ -82,22 +82,14 @@ export async function openSiteForBaseline(
   const read = known ? asRead(known) : await takeReading(PART, readRecordedState(terminal, flags));
   if (!read.isRead) return { snapshot: read, wasApiDown: false };
   if (read.value === undefined) return NO_CLUSTER_BASELINE;
-  return withOpenSite(terminal, flags, withHostsLeftOut(read.value, leftOut), takeBaseline);
+  const state = withHostsLeftOut(read.value, leftOut);
+  return runInterruptibly((signal) =>
+    withOpenHosts(state, signal, (hosts) => takeBaseline({ terminal, flags, state, hosts })),
+  );
 }
 
 export interface SiteToOpen {
   state?: StackState | undefined;
   /** The hypervisors that must not be contacted. */
   leftOut?: readonly string[];
-}
-
-export function withOpenSite<T>(
-  terminal: Terminal,
-  flags: StackFlags,
-  state: StackState,
-  work: (site: OpenSite) => Promise<T>,
-): Promise<T> {
-  return runInterruptibly((signal) =>
-    withOpenHosts(state, signal, (hosts) => work({ terminal, flags, state, hosts })),
-  );
 }

@@ -3,25 +3,25 @@
  * change, and passes it here after its last one. It has no green line of its own.
  */
 import { takeReading } from "../../base/reading";
-import { selectResources } from "../pulumi/resources";
+import { keepLoginsOf } from "../stack/sharedLogins";
+import { withOpenHosts } from "../stack/stackHosts";
+import type { StackHosts } from "../stack/stackHosts";
 import { readRecordedState } from "../stack/state";
-import { observeAfterRun, tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
 import type { StackFinding } from "../status/findings/finding";
-import { listStackFindings } from "../status/findings/list";
 import { formatStackFindings } from "../status/findingsText";
 import { withHostsLeftOut } from "../status/observe";
 import { cliCommandForStack } from "../terminal/advice";
 import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
+import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { hasRunningCluster, withOpenSite } from "./baseline";
 import type { OpenSite, SiteToOpen } from "./baseline";
 import { EMPTY_INSPECTION, asUnchecked, inspectApps, looksAtApps } from "./inspection";
 import type { AppCheck, Inspection } from "./inspection";
-import { findMembersDown } from "./members";
-import { formatEndingVerdict } from "./verdict";
+import { judgePreview, observeSiteFindings } from "./siteFindings";
+import { formatEndingVerdict, isLeftover } from "./verdict";
 import type { EndingWords } from "./verdict";
 
 export interface Ending extends AppCheck {
@@ -45,46 +45,7 @@ interface EndedRun extends RunObservations {
 export async function endCommand(site: OpenSite, ending: Ending): Promise<ExitCode> {
   // Another run need not wait for these apps.
   await site.hosts.pool.clusterLock.release();
-  const { before, planned, run } = ending;
-  // The surveys of a preview still hold if nothing has changed. They save the logins.
-  const known = before === "unchanged" && run && coversSite(run.surveys, site) ? run : undefined;
-  // Without a survey, only a look at the apps can tell of them.
-  const check = known
-    ? ending
-    : { ...ending, planned: { ...planned, changed: planned?.changed ?? [] } };
-  const apps = await inspectApps(site, check);
-  const ofSite = known
-    ? judgeSurvey(site, known)
-    : await site.terminal.during("looking at the data", () => surveyAgain(site, run?.faults));
-  const isNews = ({ severity, topic }: StackFinding): boolean =>
-    topic === "app" ? !looksAtApps(site, check) : severity !== "note";
-  // The bucket and the baseline know more about the data of a PVC than its new volume shows.
-  const isSaid = ({ topic, object }: StackFinding): boolean =>
-    topic === "data" && [...ofSite, ...apps.regressions].some((one) => one.object === object);
-  const others = [...ofSite.filter(isNews), ...apps.others.filter((one) => !isSaid(one))];
-  return printEnding(site, ending, { ...apps, others });
-}
-
-/** A preview with --refresh=false or --target has not surveyed each host and the cluster. */
-function coversSite(surveys: RunObservations["surveys"], site: OpenSite): boolean {
-  const hosts = selectResources(site.state.resources, "Hypervisor").filter(
-    ({ inputs: { host = "" } }) => site.hosts.pool.closed(host) === undefined,
-  );
-  return surveys.length >= hosts.length + Number(hasRunningCluster(site));
-}
-
-const judgeSurvey = ({ state, flags }: OpenSite, survey: RunObservations): StackFinding[] =>
-  listStackFindings(tabulateRun(survey, state, flags), Date.now());
-
-async function surveyAgain(
-  site: OpenSite,
-  faults: RunObservations["faults"] | undefined,
-): Promise<StackFinding[]> {
-  const [ofMembers, survey] = await Promise.all([
-    findMembersDown(site),
-    observeAfterRun(site.hosts, site.state, site.flags, faults),
-  ]);
-  return [...ofMembers, ...judgeSurvey(site, survey)];
+  return judgeSite(await awaitSite(site, ending));
 }
 
 /** The same for a command that has no connections. `complete` can use them, and adds its part. */
@@ -102,9 +63,45 @@ export async function openSiteAndEnd(
     const regressions = reading.isRead ? [] : [asUnchecked(reading)];
     return printEnding({ terminal, flags }, ending, { ...EMPTY_INSPECTION, regressions });
   }
-  return withOpenSite(terminal, flags, withHostsLeftOut(reading.value, leftOut), async (site) =>
-    endCommand(site, { ...ending, ...(await complete?.(site)) }),
+  const state = withHostsLeftOut(reading.value, leftOut);
+  const wait = async (hosts: StackHosts): Promise<AwaitedSite> => {
+    const site = { terminal, flags, state, hosts };
+    return awaitSite(site, { ...ending, ...(await complete?.(site)) });
+  };
+  // The last look takes over the logins of the wait.
+  return runInterruptibly(async (signal) =>
+    judgeSite(await keepLoginsOf(() => withOpenHosts(state, signal, wait))),
   );
+}
+
+interface AwaitedSite {
+  site: OpenSite;
+  ending: Ending;
+  apps: Inspection;
+  /** The findings of the preview, if they still hold. */
+  known: StackFinding[] | undefined;
+}
+
+/** Waits for the apps, and compares them and the PVCs with the baseline. */
+async function awaitSite(site: OpenSite, ending: Ending): Promise<AwaitedSite> {
+  const { before, run } = ending;
+  const known = before === "unchanged" && run ? judgePreview(site, run) : undefined;
+  return { site, ending, known, apps: await inspectApps(site, ending) };
+}
+
+/** Adds what `status` would find, and prints the result. */
+async function judgeSite({ site, ending, apps, known }: AwaitedSite): Promise<ExitCode> {
+  const ofSite = known ?? (await observeSiteFindings(site));
+  const failed = (ending.failures ?? []).map(({ object }) => object);
+  const isNews = (one: StackFinding): boolean =>
+    isLeftover(one)
+      ? !failed.includes(one.object)
+      : one.topic !== "app" || !looksAtApps(site, ending);
+  // The bucket and the baseline know more about the data of a PVC than its new volume shows.
+  const isSaid = ({ topic, object }: StackFinding): boolean =>
+    topic === "data" && [...ofSite, ...apps.regressions].some((one) => one.object === object);
+  const others = [...ofSite.filter(isNews), ...apps.others.filter((one) => !isSaid(one))];
+  return printEnding(site, ending, { ...apps, others });
 }
 
 function printEnding(
@@ -126,5 +123,6 @@ function printEnding(
       ? [verdict, ...details, ...access]
       : [...details, ...access, ...listed, verdict];
   terminal.print(lines.join("\n"));
-  return (planned?.requiresHealthySite ? all : own).length > 0 ? EXIT.findings : EXIT.done;
+  const failing = planned?.requiresHealthySite ? all.filter((one) => !isLeftover(one)) : own;
+  return failing.length > 0 ? EXIT.findings : EXIT.done;
 }

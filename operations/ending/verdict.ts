@@ -15,6 +15,9 @@ export interface EndingWords {
   details?: readonly string[];
 }
 
+/** A leftover takes room, but does not put the result of a command in doubt. */
+export const isLeftover = ({ topic }: StackFinding): boolean => topic === "leftover";
+
 /** Only an empty list of findings is green. `status`: that command, as the user must type it. */
 export function formatEndingVerdict(
   { good, done, next }: EndingWords,
@@ -29,7 +32,7 @@ export function formatEndingVerdict(
   const unready = found.filter(({ severity }) => severity === "note");
   const troubles = found.filter((one) => !unready.includes(one));
   const sentences = [
-    `${done}.`,
+    findings.every(isLeftover) ? good : `${done}.`,
     troubles.length > 0 && `The site has ${summarizeFindings(troubles)}.`,
     unready.length > 0 && `Not ready: ${nameFindingObjects(unready)}.`,
     unread.length > 0 && `Not checked: ${nameFindingObjects(unread)}.`,

@@ -12,15 +12,11 @@ import { addApp, addClaim } from "../../sweep/apps";
 import { FACTS_BESIDE_THE_API, OF_A_RESTART } from "../../sweep/harmless";
 import { SweptSite } from "../../sweep/site";
 import type { Command } from "../../sweep/site";
-import type { Harmless } from "../../sweep/sweep";
+import type { Harmless, Outcome } from "../../sweep/sweep";
 
-const HARMLESS: Harmless[] = [
-  FACTS_BESIDE_THE_API,
-  {
-    read: /^(the fact (api|alarms|disk)|GET \/readyz|probe on kc1)$/,
-    because: "the ending judges apps and their data, which a pure controller does not have",
-  },
-];
+const HARMLESS: Harmless[] = [FACTS_BESIDE_THE_API];
+
+const listFaults = ({ text }: Outcome): string[] => text.match(/^fault .*/gm) ?? [];
 
 describe("restart", () => {
   async function siteWithApp(): Promise<SweptSite> {
@@ -45,17 +41,27 @@ describe("restart", () => {
     expect(violations).toEqual([]);
   });
 
-  test("ends with the full disk of another worker, and names it as status does", async () => {
+  const FAULTS: [string, (machines: SweptSite["machines"]) => unknown][] = [
+    ["a full disk", (machines) => (machines.disk("kw1").used = [97, 1])],
+    ["an alarm of etcd", (machines) => machines.alarms.add("NOSPACE")],
+    ["lost data", (machines) => machines.directories.clear()],
+    ["a member that is down", (machines) => (machines.vm("kw1").isIdle = true)],
+    ["a VM that is off", (machines) => (machines.vm("kw1").booted = undefined)],
+  ];
+
+  test.each(FAULTS)("ends with the faults of status: %s", async (_, damage) => {
     const site = await siteWithApp();
-    site.machines.disk("kw1").used = [97, 1];
-    const restart = await site.command((terminal, flags) =>
-      restartCommand(terminal, ["kw2"], { ...flags, yes: true }),
-    );
+    const restart = await site.command((terminal, flags) => {
+      // The restart has read the site before this happens.
+      const note = (text: string) => text === "kw2: has started" && damage(site.machines);
+      return restartCommand({ ...terminal, note }, ["kw2"], { ...flags, yes: true });
+    });
     const status = await site.command((terminal, flags) =>
       statusCommand(terminal, { ...flags, json: false }),
     );
-    expect(restart.text).toMatch(/^fault kw1: .* nearly full[^]*The site has 1 fault: kw1\./m);
-    expect(status.text).toMatch(/^1 fault\b.*: kw1\b/m);
+    expect(listFaults(status)).not.toEqual([]);
+    expect(listFaults(restart)).toEqual(listFaults(status));
+    expect(restart.text).toMatch(/^kw2 has restarted\. The site has /m);
   });
 
   soakTest("during which a PVC goes", async () => {
@@ -81,6 +87,15 @@ describe("restart", () => {
     expect(whole).toEqual({ gains: [], text: expect.stringContaining("kc1 cannot restart now") });
     expect(violations).toEqual([]);
   });
+});
+
+test("an unchanged site is read if its preview has taken no survey", async () => {
+  const site = await SweptSite.of(ONE);
+  site.machines.alarms.add("NOSPACE");
+  const run = { faults: [], surveys: [], redact: (all: object[]) => all, isShown: () => false };
+  const ending = { words: { good: "Deployed.", done: "Applied" }, before: "unchanged", run };
+  const { text } = await site.command((terminal, flags) => openSiteAndEnd(terminal, flags, ending));
+  expect(text).toMatch(/alarm NOSPACE[^]*Applied\. The site has /);
 });
 
 describe("the end of recover", () => {

@@ -145,10 +145,17 @@ describe("the faults of the stack", () => {
   beforeEach(() => {
     const type = "pulumi:providers:microvm";
     const provider = { urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs: { hosts: "{}" } };
-    const resources = [provider, { urn, type: "microvm:index:FluxHandOver" }];
+    const resources = [provider, { urn, type: "microvm:index:FluxHandOver", id: "flux" }];
     writeFileSync(place("outputs"), JSON.stringify({ deployment: { resources } }));
   });
   afterEach(() => jest.restoreAllMocks());
+
+  function readResourcesAs(now: object): void {
+    const status = { condition: "ok", paths: [], reason: "", warnings: [], ...now };
+    jest
+      .spyOn(StackHosts.prototype, "observeResources")
+      .mockImplementation((all) => Promise.resolve(all.map((one) => ({ resource: one, ...status }))));
+  }
 
   const gone = { claim: "shop/data", data: "gone" };
   const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
@@ -179,6 +186,7 @@ describe("the faults of the stack", () => {
     jest.mocked(repository.doubtAboutRepository).mockReturnValueOnce("member");
     const lack = asFault("health", "Gitea", "Gitea lacks it");
     jest.mocked(repository.findRepositoryLack).mockResolvedValueOnce(lack);
+    readResourcesAs({});
     const { out, code } = await run("up", "--yes");
     expect(out).toMatch(/Gitea lacks it\n.* 1 fault: Gitea\. .* status$/);
     expect([code, out.includes("deployed")]).toEqual([0, false]);
@@ -198,12 +206,11 @@ describe("the faults of the stack", () => {
 
   test.each([
     [{ faults: [] }, /is deployed/],
-    [{ faults: ["apps fails"] }, /fault apps fails\n.*1 fault/],
+    [{ warnings: ["Flux: apps is in progress"] }, /is deployed/],
+    [{ warnings: ["apps fails"], faults: ["apps fails"] }, /fault apps fails\n.*1 fault: Flux/],
     [{ condition: "unread", reason: "no route" }, /Not read: FluxHandOver flux\n +no route/],
   ])("are read again after a change: %j", async (now, says) => {
-    jest
-      .spyOn(StackHosts.prototype, "observeResources")
-      .mockImplementation((all) => Promise.resolve(all.map((resource) => ({ resource, ...now }))));
+    readResourcesAs(now);
     sendInEachRun(fault);
     expect((await run("up", "--yes")).out).toMatch(says);
   });

@@ -2,7 +2,7 @@
 import { ProviderError } from "../../../../base/errors";
 import { repeatAfterErrors } from "../../../../operations/ending/apps";
 import { planToAttach } from "../../../../operations/ending/compare";
-import { asFault } from "../../../../operations/status/findings/finding";
+import { asFault, asWarning } from "../../../../operations/status/findings/finding";
 import { DEPLOYMENTS, PODS, READY, VOLUMES, pod, workload } from "../../clients/apps/objects";
 import { CLAIMS, WEB_APP, claimOn, healthySite, volumeNamed } from "./site";
 
@@ -90,7 +90,7 @@ describe("an app that was ready", () => {
       site.list(DEPLOYMENTS, refused);
       setTimeout(() => site.aborted.abort(), 5_000);
     });
-    expect(last).toContain("Not checked: the apps and PVCs.");
+    expect(last).toContain("Not checked: the apps and PVCs, the site.");
     expect(code).toBe(5);
   });
 });
@@ -173,22 +173,6 @@ describe("a PVC", () => {
   });
 });
 
-test.each([
-  [{}, /1 fault: kc1\./],
-  [{ isStopped: true }, /^GREEN/],
-  [{ drainedHost: "hv1" }, /^GREEN/],
-])("a controller that is down stops no app, but counts: %j", async (more, says) => {
-  const stop = () => site.members.mockResolvedValue([{ name: "kc1", isHealthy: false, ...more }]);
-  expect((await site.around(stop)).last).toMatch(says);
-});
-
-test("an unchanged site is read if its preview has taken no survey", async () => {
-  site.list(DEPLOYMENTS, workload("web"));
-  const run = { faults: [], surveys: [], redact: (all: object[]) => all, isShown: () => false };
-  const { last } = await site.around(nothing, { before: "unchanged", run });
-  expect(last).toContain("Not ready: Deployment shop/web.");
-});
-
 describe("a failed read", () => {
   test("after the change is not checked", async () => {
     const { code, text, last } = await site.around(() => failReads(CLAIMS));
@@ -239,6 +223,14 @@ test.each([
   const { code, text } = await site.around(nothing, ending);
   expect(text).toMatch(/^fault Gitea lacks your commit\n.*1 fault: Gitea\./);
   expect(code).toBe(expected);
+});
+
+test("a leftover is named, but fails no recovery", async () => {
+  const findings = [asWarning("leftover", "abandoned disks", "A recovery has set disks aside")];
+  const planned = { requiresHealthySite: true };
+  const { code, last } = await site.around(nothing, { findings, planned });
+  expect(last).toMatch(/^kw2 runs again\. The site has 1 warning: abandoned disks\./);
+  expect(code).toBe(0);
 });
 
 describe("the command that reaches an app", () => {

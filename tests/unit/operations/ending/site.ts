@@ -29,8 +29,6 @@ export function healthySite() {
   jest
     .spyOn(ClusterClient.prototype, "request")
     .mockImplementation((call, request) => api.request(call, request));
-  jest.spyOn(ClusterClient.prototype, "observeAgain").mockResolvedValue({});
-  const members = jest.spyOn(ClusterClient.prototype, "members").mockResolvedValue([]);
   const cluster = { name: "prod", members: { kc1: { host: "hv1", role: "controller" } } };
   const config = { ...localConfigSchema.parse({ hosts: {}, agent: false }), cluster };
   const state = { config, resources: [], prefix: "urn:pulumi:prod::site::" };
@@ -48,7 +46,6 @@ export function healthySite() {
   return {
     api,
     aborted,
-    members,
     list: (path: string, ...items: object[]) => api.set(path, { items }),
     /** Runs `change` as the work of a command. It needs fake timers. */
     async around(change: () => void, ending: Partial<Ending> = {}) {
