@@ -161,8 +161,10 @@ function runPlan(
   { savedPlan, model, leftOut }: WholePlan,
   confirmation: ConfirmedLosses,
 ): Promise<PulumiRunOutput> {
+  // A recovery prints no plan, so its run must show the warnings.
+  const shown = deployment.settings?.isRecovery === true ? { ...model, warnings: [] } : model;
   const progress = followProgress(chooseProgressOutput(terminal), savedPlan, {
-    isKnown: (message) => isMessageInPlan(model, message),
+    isKnown: (message) => isMessageInPlan(shown, message),
     planned: model.changes.map(({ urn }) => urn),
   });
   return runPulumiUp({ ...deployment, confirmation, leftOut }, progress);

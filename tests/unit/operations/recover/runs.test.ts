@@ -1,6 +1,8 @@
 /** Nobody reviews the runs of Pulumi in a recovery, so none may make an unlisted deletion. */
 import { makePreviewReport } from "../../../../operations/deploy/preview";
+import { followProgress } from "../../../../operations/plan/progress/follow";
 import { runPulumiUp } from "../../../../operations/pulumi/engine";
+import { urnLabel } from "../../../../operations/pulumi/urn";
 import { runRecoveryUp } from "../../../../operations/recover/runs";
 import { EXIT } from "../../../../operations/terminal/errors";
 
@@ -52,4 +54,12 @@ test.each([
   expect(jest.mocked(runPulumiUp).mock.calls).toMatchObject([
     [{ settings: { isRecovery: true } }, undefined],
   ]);
+});
+
+test("a run shows the warnings of its plan, which is not printed", async () => {
+  const urn = urnOf("microvm:index:GitSeed", "tree");
+  const text = "the Secret shop/key is not encrypted";
+  await run({ model: { warnings: [{ resource: urnLabel(urn), text }] } });
+  const [, , shown] = jest.mocked(followProgress).mock.lastCall;
+  expect(shown.isKnown({ urn, text, severity: "warning" })).toBe(false);
 });
