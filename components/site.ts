@@ -132,11 +132,13 @@ export class Site extends pulumi.ComponentResource {
     if (gitOps) this.ownership = gitOps.ownership;
     // `status` compares the digest with the site file, and the schedule with the backups.
     const backupSchedule = args.model.cluster?.backup?.schedule;
+    const webServices = args.gitOps?.webServices ?? [];
     this.registerOutputs({
       ...siteOutputs(this),
       checkout,
       siteDigest: digestOfSite(args.model),
       ...(backupSchedule && { backupSchedule }),
+      ...(webServices.length > 0 && { webServices }),
     });
   }
 

@@ -26,6 +26,7 @@ import { kubeApiForResource } from "./clusterAccess";
 import type { GitCheckoutState } from "../../gitops/repository";
 import { dig, sortedJson } from "../../gitops/tree/json";
 import { COMPONENT_PREFIX } from "../../contract/components";
+import type { WebService } from "../../contract/webServices";
 
 const NAME = "gitops";
 
@@ -115,6 +116,8 @@ export type SiteGitOps = Pick<
 > & {
   /** The stack output of that name. Absent: no Service of the tree asks for it. */
   web?: Record<string, string> | undefined;
+  /** The same Services as data. */
+  webServices?: WebService[] | undefined;
 };
 
 /** The API of the cluster, as this machine reaches it without the hypervisors. */

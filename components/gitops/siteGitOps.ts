@@ -29,7 +29,7 @@ import type { SiteMachines } from "./checks";
 import { copySettingsToRead } from "./copyBackups";
 import { exampleAgeKeyWarnings } from "./exampleKey";
 import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
-import { serviceCurlCommands } from "./web";
+import { listWebServices, serviceCurlCommands } from "./web";
 import { mapDisksByNode } from "../../gitops/releases/cephDisks";
 import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
 
@@ -57,6 +57,7 @@ export async function readSiteGitOps(
   }
   const tree = await pushedTree(gitOps, read, site);
   const managesFlux = gitOps.flux !== undefined;
+  const webServices = await listWebServices(read.reading?.tree.objects ?? [], site);
   return {
     // Without a push, a new volume of Gitea would stay empty.
     seeds: tree
@@ -80,7 +81,8 @@ export async function readSiteGitOps(
     manifests: gitOps.flux?.manifests,
     manifestsDigest: await digestOfBuild(gitOps, (fault) => refuseUnlessFluxRuns(site, fault)),
     bootstrap,
-    web: await serviceCurlCommands(read.reading?.tree.objects ?? [], site),
+    web: serviceCurlCommands(webServices),
+    webServices,
     secrets: bootstrap ? await withPasswordOf(bootstrap.administrator, secrets) : secrets,
     areSecretsEmpty: plain.clusterSecrets && Object.keys(plain.clusterSecrets).length === 0,
   };

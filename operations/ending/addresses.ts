@@ -3,23 +3,21 @@ import { z } from "zod";
 import { pollUntilSettled } from "../../base/wait";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { parseLoadBalancer } from "../../clients/kube/services";
+import { webAuthority } from "../../contract/webServices";
+import type { WebService } from "../../contract/webServices";
 
 const PAUSE_MS = 2_000;
 
 /** Looks until each Service has its address or is refused one, at most until `deadline`. */
 export async function awaitServiceAddresses(
   api: () => Pick<ObjectApi, "get">,
-  web: Readonly<Record<string, string>>,
+  web: readonly WebService[],
   deadline: number,
   signal: AbortSignal,
 ): Promise<Map<string, string>> {
   const look = async (): Promise<[string, Lack][]> => {
-    const lacks: [string, Lack][] = [];
-    for (const [label, command] of Object.entries(web)) {
-      const lack = await lackOf(api(), label, command);
-      if (lack !== undefined) lacks.push([label, lack]);
-    }
-    return lacks;
+    const lacks = await Promise.all(web.map((service) => findLack(api(), service)));
+    return web.flatMap(({ label }, index) => (lacks[index] ? [[label, lacks[index]]] : []));
   };
   const pace = { deadline, signal, pauseMs: PAUSE_MS };
   const left = await pollUntilSettled(pace, look, (all) => all.every(([, one]) => one.isFinal));
@@ -34,23 +32,19 @@ interface Lack {
 
 const nodePorts = z.object({ ports: z.array(z.object({ nodePort: z.number().optional() })) });
 
-/** `label` begins with NAMESPACE/NAME, and `command` ends with the URL. */
-async function lackOf(
+async function findLack(
   api: Pick<ObjectApi, "get">,
-  label: string,
-  command: string,
+  { namespace, name, address, port }: WebService,
 ): Promise<Lack | undefined> {
-  const [namespace = "", name = ""] = label.split(/[/ ]/);
-  const { hostname, host, port } = new URL(command.slice(command.lastIndexOf(" ") + 1));
-  const lacks = `has not got its address ${host}`;
+  const lacks = `has not got its address ${webAuthority({ address, port })}`;
   const object = await api.get(`/api/v1/namespaces/${namespace}/services/${name}`);
   if (object === undefined) return { why: `${lacks}: Flux has not created it`, isFinal: false };
   const ports = nodePorts.safeParse(object.spec).data?.ports ?? [];
-  if (ports.some(({ nodePort }) => nodePort === Number(port))) return undefined;
+  if (ports.some(({ nodePort }) => nodePort === port)) return undefined;
   const [service] = parseLoadBalancer(object);
   const addresses = service?.addresses ?? [];
   const refusal = service?.refusal;
-  if (addresses.includes(hostname)) return undefined;
+  if (addresses.includes(address)) return undefined;
   if (refusal !== undefined) return { why: `${lacks}: ${refusal.message}`, isFinal: true };
   const instead = addresses.length === 0 ? "" : `: it has ${addresses.join(", ")}`;
   return { why: `${lacks}${instead}`, isFinal: false };

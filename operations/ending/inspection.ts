@@ -2,7 +2,7 @@
 import { takeReading } from "../../base/reading";
 import type { UnreadPart } from "../../base/reading";
 import { within } from "../../base/wait";
-import { findIdleServices } from "../../clients/apps/idle";
+import { isServiceIdle } from "../../clients/apps/idle";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { openStackCluster } from "../stack/cluster";
 import { giteaClaimInState } from "../stack/giteaClaim";
@@ -16,13 +16,13 @@ import type { PlannedEffects } from "./compare";
 import { EMPTY_SNAPSHOT } from "./snapshot";
 import { AWAITED_SECONDS } from "./watch";
 import { describeAppAccess } from "./web";
-import type { WebCommands } from "./web";
+import type { WebCommand } from "./web";
 
 export interface AppCheck {
   /** `unchanged`: the command has found nothing to do. */
   before: Baseline | "unchanged";
   planned?: PlannedEffects;
-  web?: WebCommands;
+  web?: readonly WebCommand[];
   /** The command knows that a further wait for the apps is useless. */
   hasWaited?: boolean;
 }
@@ -46,7 +46,7 @@ const hasNoChanges = ({ before, planned }: AppCheck): boolean =>
 
 /** Without changes, only the addresses of apps are worth a login. */
 export const looksAtApps = (site: OpenSite, check: AppCheck): boolean =>
-  hasRunningCluster(site) && (!hasNoChanges(check) || Object.keys(check.web ?? {}).length > 0);
+  hasRunningCluster(site) && (!hasNoChanges(check) || (check.web ?? []).length > 0);
 
 /** Waits for the apps, and compares them and the PVCs with the baseline. */
 export async function inspectApps(site: OpenSite, ending: AppCheck): Promise<Inspection> {
@@ -65,7 +65,7 @@ export async function inspectApps(site: OpenSite, ending: AppCheck): Promise<Ins
 
 function lookAtApps(
   { terminal, hosts, state }: OpenSite,
-  { before, planned = {}, web = {}, hasWaited = false }: AppCheck,
+  { before, planned = {}, web = [], hasWaited = false }: AppCheck,
 ): Promise<Inspection> {
   const { context } = openStackCluster(terminal, hosts, state);
   const { signal } = context;
@@ -81,19 +81,19 @@ function lookAtApps(
   const look = async (): Promise<Inspection> => {
     const unreachable = await awaitServiceAddresses(api, web, deadline, signal);
     const { changed = [] } = planned;
-    const services = Object.keys(web).map((label) => `Service ${label}`);
+    const services = web.map(({ namespace, name }) => `Service ${namespace}/${name}`);
     const watched = changed === "unknown" ? changed : [...changed, ...services];
-    const [{ regressions, emptyStarts, notes, namespaces }, idle] = await Promise.all([
+    const [{ regressions, emptyStarts, notes, namespaces }, areIdle] = await Promise.all([
       awaitAndCompare({ api, signal, since, onWaiting }, snapshot, {
         ...planned,
         changed: watched,
       }),
-      findIdleServices(api(), Object.keys(web)),
+      Promise.all(web.map((service) => isServiceIdle(api(), service))),
     ]);
     const ofServices = [...unreachable].map(([service, why]) =>
       asNote("service", `Service ${service}`, `The Service ${service} ${why}`),
     );
-    const access = describeAppAccess(web, { unreachable, idle, waiting: namespaces });
+    const access = describeAppAccess(web, { unreachable, areIdle, waiting: namespaces });
     // Without a baseline, each volume looks new. `up` fills that of Gitea.
     const empty = emptyStarts.filter(
       ({ object }) => baseline?.isRead && object !== `data of ${giteaClaimInState(state) ?? ""}`,

@@ -2,7 +2,7 @@
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { serviceCurlCommands } from "../../components/gitops/web";
+import { listWebServices, serviceCurlCommands } from "../../components/gitops/web";
 import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../contract/loadBalancer";
 import { withTree } from "../../gitops/tree/tree";
 import type { SiteModel } from "../../site/model";
@@ -40,9 +40,11 @@ function built(site: SiteModel, root = siteTree("templates/site"), secrets = {})
       const all = objects.map(
         async (one) => [`${one.kind} ${one.name}`, (await one.read()).object] as const,
       );
+      const services = await listWebServices(objects, site);
       return {
         objects: new Map(await Promise.all(all)),
-        web: await serviceCurlCommands(objects, site),
+        services,
+        web: serviceCurlCommands(services),
       };
     },
     simplePrograms(),
@@ -58,7 +60,7 @@ function editedTree(file: string, from: string, to: string): string {
 
 test("with a range, the tree has the pool, the policy and the values of the contract", async () => {
   const site = siteWith(WITH_RANGE);
-  const { objects, web } = await built(site);
+  const { objects, services, web } = await built(site);
   const pool = poolOf(site.cluster?.loadBalancer ?? { range: [], addresses: {} });
   expect(pool.spec.blocks).toHaveLength(10);
   expect(objects.get("CiliumLoadBalancerIPPool load-balancer")).toEqual(pool);
@@ -71,6 +73,9 @@ test("with a range, the tree has the pool, the policy and the values of the cont
     spec: { type: "LoadBalancer" },
   });
   expect(web).toEqual({ "hello/hello": COMMAND });
+  expect(services).toEqual([
+    { label: "hello/hello", namespace: "hello", name: "hello", address: "192.0.2.211", port: 80 },
+  ]);
 });
 
 const NODE_PORT = { "hello/hello": expect.stringMatching(/ http:\/\/192\.0\.2\.31:30080\/$/) };

@@ -5,7 +5,7 @@ import {
   listUnappliedChanges,
 } from "../../../../clients/apps/changed";
 import type { ChangedObjects } from "../../../../clients/apps/changed";
-import { findIdleServices } from "../../../../clients/apps/idle";
+import { isServiceIdle } from "../../../../clients/apps/idle";
 import {
   describeUnreadyWorkload,
   explainUnreadyApps,
@@ -245,9 +245,9 @@ test("the secret variables of Flux are hidden in names and causes", async () => 
 });
 
 test.each([
-  [[0], ["shop/web"]],
-  [[0, 1], []],
-  [[], []],
+  [[0], true],
+  [[0, 1], false],
+  [[], false],
 ])("a Service before workloads with %j replicas is idle: %j", async (counts, expected) => {
   const labels = { app: "web" };
   const { api, objects } = clusterWith({
@@ -260,7 +260,7 @@ test.each([
     ],
   });
   api.set("/api/v1/namespaces/shop/services/web", { spec: { selector: labels } });
-  expect(await findIdleServices(objects, ["shop/web"])).toEqual(expected);
+  expect(await isServiceIdle(objects, { namespace: "shop", name: "web" })).toBe(expected);
 });
 
 describe("the apps of a commit", () => {

@@ -2,6 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { listPlannedEffects, objectsChangedByFlux } from "../../../../operations/deploy/effects";
 import { awaitServiceAddresses } from "../../../../operations/ending/addresses";
+import { webCommandsInState } from "../../../../operations/ending/web";
 import { asFault } from "../../../../operations/status/findings/finding";
 import * as repository from "../../../../operations/deploy/repository";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
@@ -18,7 +19,7 @@ jest.mock("../../../../operations/deploy/repository");
 useStandIns();
 afterEach(() => jest.useRealTimers());
 
-const WEB = { "a/b": "curl --retry 60 http://192.0.2.9/" };
+const WEB = { label: "a/b", namespace: "a", name: "b", address: "192.0.2.9", port: 80 };
 
 test("the changed apps follow from the plan of the push, or are unknown if it has gaps", () => {
   const changes = [{ action: "delete" as const, object: "Secret b/key", details: [] }];
@@ -90,6 +91,18 @@ describe("the effects of a plan", () => {
   });
 });
 
+test.each([
+  [{ web: { "a/b": "curl" } }, { webServices: [WEB] }, [{ ...WEB, command: "curl" }]],
+  [{ web: { "a/b": "curl" } }, {}, []],
+  [{}, { webServices: [WEB] }, []],
+])("the outputs %j of a stack and %j of its site give the commands %j", (stack, site, commands) => {
+  const declared = [
+    { type: "pulumi:pulumi:Stack", outputs: stack },
+    { type: "pulumi-microvm:components:Site", outputs: site },
+  ];
+  expect(webCommandsInState({ declared })).toEqual(commands);
+});
+
 describe("the address of a Service", () => {
   const balanced = (status: object): object => ({ spec: { type: "LoadBalancer" }, status });
   const at = (ip: string): object => balanced({ loadBalancer: { ingress: [{ ip }] } });
@@ -97,13 +110,13 @@ describe("the address of a Service", () => {
   const refused = balanced({ conditions: [{ type, status: "False", message: "it is taken" }] });
   const { signal } = new AbortController();
 
-  function look(web: Record<string, string>, deadline: number, ...answers: (object | undefined)[]) {
+  function look(web: typeof WEB, deadline: number, ...answers: (object | undefined)[]) {
     const get = (path: string) => {
       expect(path).toBe("/api/v1/namespaces/a/services/b");
       const found = answers.shift();
       return Promise.resolve(found && parseKubeObject(found));
     };
-    return awaitServiceAddresses(() => ({ get }), web, deadline, signal);
+    return awaitServiceAddresses(() => ({ get }), [web], deadline, signal);
   }
 
   test.each([
@@ -127,7 +140,7 @@ describe("the address of a Service", () => {
   });
 
   test("can be a port of a node", async () => {
-    const web = { "a/b (run it on hv1)": "curl http://10.0.0.2:30080/" };
+    const web = { ...WEB, address: "10.0.0.2", port: 30080 };
     const service = { spec: { type: "NodePort", ports: [{ nodePort: 30080 }] } };
     expect((await look(web, 0, service)).size).toBe(0);
   });
@@ -154,7 +167,9 @@ describe("the faults of the stack", () => {
     const status = { condition: "ok", paths: [], reason: "", warnings: [], ...now };
     jest
       .spyOn(StackHosts.prototype, "observeResources")
-      .mockImplementation((all) => Promise.resolve(all.map((one) => ({ resource: one, ...status }))));
+      .mockImplementation((all) =>
+        Promise.resolve(all.map((one) => ({ resource: one, ...status }))),
+      );
   }
 
   const gone = { claim: "shop/data", data: "gone" };

@@ -234,7 +234,14 @@ test("a leftover is named, but fails no recovery", async () => {
 });
 
 describe("the command that reaches an app", () => {
-  const web = { "shop/web": "curl http://192.0.2.9:30080/" };
+  const service = {
+    label: "shop/web",
+    namespace: "shop",
+    name: "web",
+    address: "192.0.2.9",
+    port: 30080,
+  };
+  const web = [{ ...service, command: "curl http://192.0.2.9:30080/" }];
   const selector = { app: "web" };
   const template = { metadata: { labels: selector } };
   const spec = { selector, ports: [{ nodePort: 30080 }] };
