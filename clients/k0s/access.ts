@@ -31,7 +31,7 @@ import { KubeRestClient } from "../kube/objectClient";
 import type { ObjectApi } from "../kube/objectClient";
 import type { PodPort } from "../kube/portForward";
 import type { EtcdMember } from "../kube/objects";
-import { requireApiReady } from "../kube/readyz";
+import { requireApiReady, waitThroughApiPause } from "../kube/readyz";
 import { listedMembers } from "./observed";
 import type { K0sState } from "./observed";
 import type { ObservedMember } from "./members";
@@ -229,10 +229,10 @@ export class ClusterClient {
     const [nodes, etcd, answering] = await Promise.all([
       listNodes(controllers, call),
       listEtcdMembers(controllers, call),
-      answeringOf(connections, call),
+      answeringOf(connections, call, this.silences),
     ]);
     const left = this.connectionsToRemovedMembers(etcd, identity);
-    const others = await answeringOf(left, call);
+    const others = await answeringOf(left, call, this.silences);
     for (const connection of left) connection.close();
     const ours = answering.map((vm) => vmHostName(this.config, vm));
     return {
@@ -270,8 +270,16 @@ export class ClusterClient {
 }
 
 /** Which controllers have an API that answers. */
-async function answeringOf(connections: readonly ApiConnection[], call: Limits): Promise<string[]> {
-  const checks = await Promise.allSettled(connections.map((one) => requireApiReady(one, call)));
+async function answeringOf(
+  connections: readonly ApiConnection[],
+  call: Limits,
+  { onlyReads }: NoAnswerCache,
+): Promise<string[]> {
+  const checks = await Promise.allSettled(
+    connections.map((one) =>
+      waitThroughApiPause(call, onlyReads, () => requireApiReady(one, call)),
+    ),
+  );
   const ready = connections.filter((_, index) => checks[index]?.status === "fulfilled");
   return ready.map(({ endpoint }) => endpoint.name);
 }

@@ -4,6 +4,9 @@ import { isController, isWorker } from "../../contract/names";
 import type { K0sRole } from "../../contract/names";
 import type { NodeTaint } from "../kube/objects";
 
+/** How the reason ends for a controller whose k0s runs, or should. */
+export const NO_API_TEXT = "its API does not answer";
+
 /** What a member runs. For the wanted state, the evaluation provides these values. */
 export interface Runs {
   /** Hash of the machine's closure. */

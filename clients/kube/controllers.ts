@@ -14,7 +14,7 @@ import { ApiFailure, parseKubeApiError, noControllerError, isFailureStatus } fro
 import { errorWithoutRemedy } from "./noAnswer";
 import { openPortForward } from "./portForward";
 import type { PodPort } from "./portForward";
-import { watchApiUntilBroken } from "./readyz";
+import { waitThroughApiPause, watchApiUntilBroken } from "./readyz";
 
 /** client-go uses the same number. */
 const BUSY_ATTEMPTS = 10;
@@ -52,15 +52,22 @@ export class KubeApiFailover {
     const own = { ...limits, signal: AbortSignal.any([limits.signal, ended.signal]) };
     setMaxListeners(0, own.signal, ended.signal);
     const pauseMs = this.silences.onlyReads() ? SLOW_ANSWER_MS : PAUSE_OF_ETCD_MS;
+    // Another controller is quicker than a wait, and a run that changes something has its own.
+    const isPatient = (): boolean => this.order.length === 1 && this.silences.onlyReads();
+    const patiently = <T>(work: () => Promise<T>): Promise<T> =>
+      waitThroughApiPause(limits, isPatient, work);
     const watch = (one: ApiConnection): Promise<never> =>
       this.silences.run(`API ${one.endpoint.name}`, () =>
-        watchApiUntilBroken(one, limits, pauseMs, ended.signal),
+        patiently(() => watchApiUntilBroken(one, limits, pauseMs, ended.signal)),
       );
     const broken = new Map(this.order.map((one) => [one, [watch(one)]]));
     void Promise.allSettled([...broken.values()].flat());
     try {
       return await this.first(limits, (one) =>
-        Promise.race([this.attempt(own, one, request), ...(broken.get(one) ?? [])]),
+        Promise.race([
+          patiently(() => this.attempt(own, one, request)),
+          ...(broken.get(one) ?? []),
+        ]),
       );
     } finally {
       ended.abort();

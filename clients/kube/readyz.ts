@@ -6,6 +6,27 @@ import type { ApiConnection } from "./connection";
 import { SlowApiError, errorWithoutRemedy } from "./noAnswer";
 
 const READY_SECONDS = 10;
+/** A slow request is repeated until then. With the last attempt, it waits for 30 s. */
+const PAUSE_SECONDS = 25;
+
+/**
+ * Repeats the work while the API accepts connections, but does not answer. A controller that is
+ * down accepts none, and costs only one attempt. `isPatient`: asked after each slow attempt.
+ */
+export async function waitThroughApiPause<T>(
+  limits: Limits,
+  isPatient: () => boolean,
+  work: () => Promise<T>,
+): Promise<T> {
+  const end = Math.min(limits.deadline, within(limits, PAUSE_SECONDS).deadline);
+  for (;;) {
+    try {
+      return await work();
+    } catch (error) {
+      if (!(error instanceof SlowApiError) || Date.now() >= end || !isPatient()) throw error;
+    }
+  }
+}
 
 /** The API server runs, but cannot serve objects. */
 export class ApiNotReadyError extends Error {}

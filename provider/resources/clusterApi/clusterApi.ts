@@ -16,7 +16,11 @@ import { ApiConnection } from "../../../clients/kube/connection";
 import type { KubeCert } from "../../../clients/kube/connection";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { SlowApiError, errorWithoutRemedy } from "../../../clients/kube/noAnswer";
-import { ApiNotReadyError, requireApiReady } from "../../../clients/kube/readyz";
+import {
+  ApiNotReadyError,
+  requireApiReady,
+  waitThroughApiPause,
+} from "../../../clients/kube/readyz";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
 import { ProviderError, isUnanswered } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
@@ -79,8 +83,9 @@ async function ask(context: Context, { cluster, endpoint }: Inputs, cert: KubeCe
       connect({ host: endpoint, port, signal: context.signal }, () => (isReached = true)),
     );
   const connection = new ApiConnection({ name: cluster, address: endpoint, open }, cert);
+  const isPatient = (): boolean => isReached && context.pool.silences.onlyReads();
   try {
-    await requireApiReady(connection, context);
+    await waitThroughApiPause(context, isPatient, () => requireApiReady(connection, context));
   } catch (error) {
     if (context.signal.aborted) throw error;
     const { what, remedy } = explainFailure(error, endpoint, isReached);

@@ -11,6 +11,7 @@ import { remedyForChange } from "../../../contract/changes/kinds";
 import { OTHER_CLUSTER } from "../../../clients/k0s/identity";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
 import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
+import { NO_API_TEXT } from "../../../clients/k0s/members";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycle/resource";
@@ -27,7 +28,6 @@ import {
   RESTORE_INTERRUPTED,
   HOST_NOT_CONTACTED,
   VM_NOT_RUNNING,
-  NO_API_TEXT,
   apiReady,
   readClusterView,
   readK0sControllers,

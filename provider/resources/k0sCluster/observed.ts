@@ -134,10 +134,13 @@ async function wholeView(
     const name = await cluster.controllerName(call);
     const member = wanted.members[name];
     if (member === undefined) return undefined;
-    const [observed, seen] = await Promise.all([
+    const [observed, first] = await Promise.all([
       withKubeErrors(wanted.name, cluster.config.name, () => cluster.observe(call)),
       readK0sMember(context, name, member),
     ]);
+    // The probe in the guest does not wait through a pause of the API.
+    const hasPaused = first.k0s?.isApiReady === false && areWhole(wanted, observed);
+    const seen = hasPaused ? await readK0sMember(context, name, member, true) : first;
     const isWhole = areWhole(wanted, observed) && hasRecordedData(context, wanted, recorded, seen);
     // Another controller may know the alarms.
     if (seen.k0s?.etcdAlarms.isRead !== true) return undefined;

@@ -1,5 +1,6 @@
 /** Plans the steps from the observed cluster to the site's cluster, and reports them. Pure. */
 import {
+  NO_API_TEXT,
   findMember,
   minorOf,
   nameList,
@@ -11,7 +12,6 @@ import type { ObservedMember, Runs, WantedMember } from "../../../clients/k0s/me
 import { membersNeedingApi, planRollout } from "../../rollout/plan";
 import type { RolloutPlan, RolloutStep } from "../../rollout/plan";
 import {
-  NO_API_TEXT,
   apiReady,
   etcdPeerAddresses,
   membersOfLastUpdate,

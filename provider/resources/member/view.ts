@@ -1,6 +1,7 @@
 /** Reads the state of the cluster from the guests of the controllers, in parallel. */
 import { isController, isWorker } from "../../../contract/names";
 import type { K0sFacts } from "../../../clients/k0s/k0sGuest";
+import { NO_API_TEXT } from "../../../clients/k0s/members";
 import type { ObservedMember } from "../../../clients/k0s/members";
 import { listedMembers } from "../../../clients/k0s/observed";
 import { ProviderError, hasReason, errorText } from "../../../base/errors";
@@ -109,16 +110,17 @@ export async function readClusterView(
 
 /**
  * Reads a controller. Throws only if the run was cancelled, or for a record of a newer release. If
- * the hypervisor does not answer, the result is `silent`.
+ * the hypervisor does not answer, the result is `silent`. `isAnew`: probe again.
  */
 export async function readK0sMember(
   context: Context,
   name: string,
   member: MemberInputs,
+  isAnew = false,
 ): Promise<ControllerState> {
   const { host, address } = member;
   try {
-    return { ...member, name, ...(await contactGuest(context, { name, host, address })) };
+    return { ...member, name, ...(await contactGuest(context, { name, host, address }, isAnew)) };
   } catch (error) {
     if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
     return { ...member, name, ...absentGuest("silent", error) };
@@ -165,8 +167,6 @@ export const RESTORE_INTERRUPTED = "its restore was interrupted";
 export const HOST_NOT_CONTACTED = "its host is not contacted";
 
 export const VM_NOT_RUNNING = "the VM does not run";
-
-export const NO_API_TEXT = "its API does not answer";
 
 /** Why the API of a controller is unavailable. Undefined if it answers. */
 export function whyApiIsDown({ name, k0s, absence, error }: ControllerState): string | undefined {

@@ -5,6 +5,7 @@ import { ApiConnection } from "../../../../clients/kube/connection";
 import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
 import { KubeApiFailover } from "../../../../clients/kube/controllers";
 import { KubeRestClient } from "../../../../clients/kube/objectClient";
+import { requireApiReady, waitThroughApiPause } from "../../../../clients/kube/readyz";
 import { identity, startApiServer } from "./apiServer";
 import type { ApiServer } from "./apiServer";
 
@@ -89,9 +90,58 @@ async function failureOfPausedApi(...others: ApiConnection[]): Promise<string> {
   api.answer = () => never;
   const failure = listPods(...others).then(() => "it has answered", String);
   await until(() => api.requests.length > 0);
-  await jest.advanceTimersByTimeAsync(19_000);
+  await jest.advanceTimersByTimeAsync(others.length === 0 ? 20_000 : 19_000);
   return failure;
 }
+
+/** The port accepts connections, but nothing arrives before the end of the pause. */
+function connectWithPause(pauseMs: number): ApiConnection {
+  const end = Date.now() + pauseMs;
+  const open: KubeApiEndpoint["open"] = async (limits, port) => {
+    const sent = new PassThrough();
+    const received = new PassThrough();
+    const resume = async () => sent.pipe(await api.endpoint.open(limits, port)).pipe(received);
+    // The client has given up on an older connection.
+    if (end <= limits.deadline) setTimeout(resume, end - Date.now());
+    return Duplex.from({ readable: received, writable: sent });
+  };
+  return new ApiConnection({ ...api.endpoint, open }, identity);
+}
+
+const forMinute = () => ({ deadline: Date.now() + 60_000, signal: new AbortController().signal });
+
+const checkPatiently = (limits = forMinute()) =>
+  waitThroughApiPause(
+    limits,
+    () => true,
+    () => requireApiReady(connection, limits),
+  );
+
+test("a read and the check of the only controller wait through a pause of 23 s", async () => {
+  api.answer = ({ path }) => [200, path === "/readyz" ? "ok" : { items: [{ kind: "Pod" }] }];
+  connection = connectWithPause(23_000);
+  const controllers = new KubeApiFailover("lab", [connection], new NoAnswerCache(() => true));
+  const listing = new KubeRestClient(controllers, forMinute()).list("/api/v1/pods");
+  const both = Promise.all([listing, checkPatiently()]);
+  await jest.advanceTimersByTimeAsync(23_100);
+  expect(await both).toMatchObject([[{ kind: "Pod" }], undefined]);
+});
+
+test("the check gives up on an API that hangs, and calls it slow", async () => {
+  connection = connectWithPause(3_600_000);
+  const failure = checkPatiently().catch(String);
+  await jest.advanceTimersByTimeAsync(30_000);
+  expect(await failure).toContain("The API of kc1 is slow");
+});
+
+test("a controller that drops packets gets one attempt", async () => {
+  const open = jest.fn(() => never);
+  connection = new ApiConnection({ ...api.endpoint, open }, identity);
+  const failure = checkPatiently().catch(String);
+  await jest.advanceTimersByTimeAsync(10_000);
+  expect(await failure).not.toContain("slow");
+  expect(open).toHaveBeenCalledTimes(1);
+});
 
 test("an API that pauses is called slow, and nothing advises a recovery", async () => {
   const failure = await failureOfPausedApi();
