@@ -26,6 +26,8 @@ import type {
   ServiceObservations,
   StackObservations,
 } from "../../stack/stackObserver";
+import { nameResource } from "../subjects";
+import type { ResourceReport } from "../subjects";
 import { buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
@@ -54,7 +56,7 @@ export interface ObservedStack {
   /** A recovery runs, or was interrupted. */
   isInRecovery: boolean;
   /** What the provider has warned of while it read the resources. */
-  reports: { resource: string; text: string; isFault: boolean }[];
+  reports: ResourceReport[];
   ownership: Ownership;
   /** What the loss of each hypervisor would cost. Empty without a cluster. */
   losses: HostLoss[];
@@ -142,8 +144,13 @@ export interface VmStatus extends ResourceRow {
   isMoving?: true;
 }
 
-interface OtherStatus extends ResourceRow {
+export interface OtherStatus extends ResourceRow {
+  /** Its type and its ID. */
   resource: string;
+  /** What the findings call it. */
+  subject: string;
+  /** Its output `status`, if it has one and was read. */
+  state?: string;
   /** Empty for a resource of the cluster. */
   hypervisor: string;
 }
@@ -283,11 +290,19 @@ function vmStatus(
   };
 }
 
-function otherStatus({ resource, condition, paths, reason, remedy }: ResourceStatus): OtherStatus {
-  const name = `${resource.type.slice(OWN_TOKEN_PREFIX.length)} ${resource.id}`;
+function otherStatus(found: ResourceStatus): OtherStatus {
+  const { resource, observed, condition, paths, reason, remedy } = found;
   const { host } = resource.inputs;
-  const hypervisor = typeof host === "string" ? host : "";
-  return { resource: name, hypervisor, condition, drifted: paths, reason, remedy };
+  return {
+    resource: `${resource.type.slice(OWN_TOKEN_PREFIX.length)} ${resource.id}`,
+    subject: nameResource(resource),
+    ...(typeof observed?.status === "string" && { state: observed.status }),
+    hypervisor: typeof host === "string" ? host : "",
+    condition,
+    drifted: paths,
+    reason,
+    remedy,
+  };
 }
 
 export const isOnSkippedHost = (condition: ResourceStatus["condition"]): boolean =>

@@ -45,7 +45,7 @@ function listUnreadRows({ vms, members, others }: ObservedStack, outage: HostOut
   const rows = [
     ...knownRows(vms).map((one) => ({ ...one, part: one.name })),
     ...knownRows(members).map((one) => ({ ...one, part: one.name, hypervisor: "" })),
-    ...others.map((one) => ({ ...one, part: one.resource })),
+    ...others.map((one) => ({ ...one, part: one.subject })),
   ];
   return rows
     .filter(({ condition }) => condition === "unread")

@@ -28,6 +28,8 @@ export function deferRemedies(stack: ObservedStack, findings: StackFinding[]): S
   const remedy = host ? `First stop the old VMs of ${host}.` : "First finish the recovery.";
   const objects = [host ?? RECOVERY, ...knownRows(stack.hypervisors).map(({ name }) => name)];
   const keepsRemedy = (one: StackFinding): boolean =>
-    objects.includes(one.object) || one.remedy === "" || INDEPENDENT.includes(one.topic);
+    (objects.includes(one.object) && one.topic !== "drift") ||
+    one.remedy === "" ||
+    INDEPENDENT.includes(one.topic);
   return findings.map((one) => (keepsRemedy(one) ? one : { ...one, remedy }));
 }

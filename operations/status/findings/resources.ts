@@ -3,12 +3,13 @@ import { knownRows } from "../../../base/reading";
 import { LAST_WRITES_REMEDY } from "../../../base/remedies";
 import { describeUnreadyWorkload } from "../../../clients/apps/unready";
 import type { UnreadyWorkload } from "../../../clients/apps/unready";
+import { NO_API_TEXT } from "../../../clients/k0s/members";
 import { siteKeyForProperty } from "../../../contract/changes/siteWords";
 import { ownCommand } from "../../../contract/commands";
 import { driftBesidesClock } from "./clock";
 import { asNote, asFault, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
-import type { ClusterMemberStatus, ObservedStack, VmStatus } from "./observedStack";
+import type { ClusterMemberStatus, ObservedStack, OtherStatus, VmStatus } from "./observedStack";
 import { traceHostOutage } from "./outage";
 
 export const DRIFT_REMEDY = `To see the repair: ${ownCommand("up")}`;
@@ -40,20 +41,41 @@ export function findResourceTroubles(stack: ObservedStack): StackFinding[] {
       .filter(({ name }) => !outage.vms.includes(name))
       .flatMap((vm) => judgeVm(stack, vm) ?? []),
     ...members.map((one) => judgeOldNode(stack, one) ?? judgeMember(one)),
-    ...others.flatMap((one) => {
-      const { resource, condition } = one;
-      const drifted = driftBesidesClock(stack, one);
-      if (condition === "drifted" && drifted.length === 0) return [];
-      const silent = drifted.flatMap((path) => /^unavailable\.(.*)/.exec(path)?.[1] ?? []);
-      if (silent.length > 0 && silent.length === drifted.length) {
-        return silent.map((name) =>
-          asFault("drift", name, `The API of ${name} has not answered.`, DRIFT_REMEDY),
-        );
-      }
-      const what = `${resource}: ${condition} ${driftedSiteKeys(resource, drifted)}`.trimEnd();
-      return asFault("drift", resource, what, DRIFT_REMEDY);
-    }),
+    ...others.flatMap((one) => judgeOther(stack, one)),
   ];
+}
+
+function judgeOther(stack: ObservedStack, other: OtherStatus): StackFinding[] {
+  const { resource, subject, state, condition } = other;
+  const asDrift = (what: string) => asFault("drift", subject, `${subject} ${what}`, DRIFT_REMEDY);
+  if (condition === "gone") return [asDrift("is gone.")];
+  if (state === "unreachable") {
+    // The warning of the provider says whether it is slow or out of reach.
+    return [asFault("drift", subject, "The API has not answered at its endpoint.")];
+  }
+  const drifted = driftBesidesClock(stack, other);
+  const silent = drifted.flatMap((path) => /^unavailable\.(.*)/.exec(path)?.[1] ?? []);
+  const keys = drifted
+    .filter((path) => !path.startsWith("unavailable."))
+    .map((path) => (path === "status" && state ? `its status is "${state}"` : path));
+  return [
+    ...silent.map((name) => judgeSilentController(stack, name)),
+    ...(keys.length > 0 ? [asDrift(`has drifted: ${driftedSiteKeys(resource, keys)}`)] : []),
+  ];
+}
+
+/** If the member is ready, its API has answered another read of the same command. */
+function judgeSilentController({ members }: ObservedStack, name: string): StackFinding {
+  const { state, reason = "" } = knownRows(members).find((one) => one.name === name) ?? {};
+  if (state === "ready" && reason.endsWith(NO_API_TEXT)) {
+    const what = `The API of ${name} is slow: it has answered only some requests in time.`;
+    return asFault("drift", name, what, `Check its load: ${ownCommand(`ssh ${name} top -bn1`)}`);
+  }
+  const what =
+    state === "ready" && reason !== ""
+      ? `The controller ${name} needs a repair: ${reason}`
+      : `The API of ${name} has not answered.`;
+  return asFault("drift", name, what, DRIFT_REMEDY);
 }
 
 function judgeVm({ heldBackVms }: ObservedStack, vm: VmStatus): StackFinding | undefined {

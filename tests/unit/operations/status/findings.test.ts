@@ -92,7 +92,13 @@ function killHost(stack: ObservedStack, host: string): void {
   if (host !== "hv1") return;
   const noApi = { condition: "unread" as const, reason: `no controller answers: ${reason}` };
   for (const member of knownRows(stack.members)) set(member, { ...noApi, state: "unknown" });
-  stack.others.push({ ...OK, ...noApi, resource: "Seed cilium", hypervisor: "" });
+  stack.others.push({
+    ...OK,
+    ...noApi,
+    resource: "Seed cilium",
+    subject: "cilium",
+    hypervisor: "",
+  });
   stack.apps = unreadApps({ ...failedRead("the apps", "no member is ready"), skipped: "no API" });
 }
 
@@ -452,6 +458,7 @@ describe("with the clock of this machine two days ahead", () => {
     const others = hosts.map(({ host }) => ({
       ...OK,
       resource: `Hypervisor ${host}`,
+      subject: host,
       hypervisor: host,
       condition: "drifted" as const,
       drifted: ["verdicts.clock"],
@@ -468,7 +475,7 @@ describe("with the clock of this machine two days ahead", () => {
 
   test("hosts that disagree have their own findings", () => {
     const objects = findingsWith(-DAYS, -100).map(({ object }) => object);
-    expect(objects.slice(0, 2)).toEqual(["Hypervisor hv1", "Hypervisor hv2"]);
+    expect(objects.slice(0, 2)).toEqual(["hv1", "hv2"]);
   });
 });
 

@@ -320,7 +320,7 @@ describe("status", () => {
     [
       "a volume",
       of([read("Volume", "v", { condition: "drifted", paths: ["content"] })]),
-      /Volume hv1\/v: drifted content/,
+      /the volume v of \w+ has drifted: content/,
     ],
   ];
   test.each(cases)("tells what is %s", (_, status, expected) => {
