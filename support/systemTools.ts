@@ -13,12 +13,18 @@ import { say, step } from "./progress";
 /** Debian's package -> its programs. */
 const PACKAGES: Readonly<Record<string, readonly string[]>> = {
   shellcheck: ["shellcheck"],
+  flake8: ["flake8"],
   e2fsprogs: ["mkfs.ext4", "mke2fs", "e2fsck", "e2label", "resize2fs", "debugfs"],
   xfsprogs: ["mkfs.xfs", "xfs_admin", "xfs_db", "xfs_growfs", "xfs_logprint"],
   git: ["git"],
   jq: ["jq"],
   openssl: ["openssl"],
 };
+
+const PYTHON_PROGRAMS = ["flake8"];
+/** Their first line names /usr/bin/python3, which may be among the unpacked files. */
+const WITH_PYTHON = `export PYTHONPATH="$root/usr/lib/python3/dist-packages"
+PATH=$root/usr/bin:/usr/bin exec python3`;
 
 const tools = join(cacheDirectory, "tools");
 
@@ -69,7 +75,7 @@ root='${root.replaceAll("'", "'\\''")}'
 for one in "$root"/usr/lib/*-linux-gnu "$root"/lib/*-linux-gnu; do libraries=$one:$libraries; done
 export LD_LIBRARY_PATH="\${libraries%:}" GIT_EXEC_PATH="$root/usr/lib/git-core"
 export GIT_TEMPLATE_DIR="$root/usr/share/git-core/templates"
-exec "$root/${folder}/${program}" "$@"
+${PYTHON_PROGRAMS.includes(program) ? WITH_PYTHON : "exec"} "$root/${folder}/${program}" "$@"
 `;
   mkdirSync(join(tools, "bin"), { recursive: true });
   writeFileSync(join(tools, "bin", program), text, { mode: 0o755 });

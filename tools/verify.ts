@@ -13,6 +13,7 @@ import { longLines } from "./longLines";
 export async function verifySource(root = checkout): Promise<Result> {
   const files = filesBelow(root, "");
   const shell = files.filter((file) => isShellScript(join(root, file)));
+  const python = files.filter((file) => file.endsWith(".py"));
   // Recorded comments are as the program writes them.
   const others = files.filter((file) => /\.(nix|go)$|^(?!tests\/fixtures\/).*\.md$/.test(file));
   const long = [...shell, ...others].flatMap((file) =>
@@ -23,6 +24,7 @@ export async function verifySource(root = checkout): Promise<Result> {
     ["eslint", "."],
     ["prettier", "--check", "--log-level", "warn", "."],
     ["shellcheck", ...shell],
+    ["flake8", "--max-line-length=100", ...python],
   ];
   return total([
     await runChecks(checks, root),

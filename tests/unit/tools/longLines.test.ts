@@ -28,7 +28,7 @@ describe("verify", () => {
   beforeEach(() => {
     root = mkdtempSync(join(tmpdir(), "pulumi-microvm-verify-"));
     mkdirSync(join(root, "programs"));
-    for (const program of ["tsc", "eslint", "prettier", "shellcheck"]) {
+    for (const program of ["tsc", "eslint", "prettier", "shellcheck", "flake8"]) {
       writeFileSync(join(root, "programs", program), "#!/bin/sh\n", { mode: 0o755 });
     }
     process.env["PATH"] = `${join(root, "programs")}:${path ?? ""}`;
@@ -53,6 +53,12 @@ describe("verify", () => {
   test("fails if the compiler finds a wrong type", async () => {
     writeFileSync(join(root, "programs", "tsc"), "#!/bin/sh\nexit 2\n");
     expect(await verifySource(root)).toMatchObject({ causes: ["tsc"], code: 1 });
+  });
+
+  test("gives each Python file to flake8, and fails with it", async () => {
+    writeFileSync(join(root, "programs", "flake8"), '#!/bin/sh\n[ "$2" != programs/a.py ]\n');
+    writeFileSync(join(root, "programs", "a.py"), "");
+    expect(await verifySource(root)).toMatchObject({ causes: ["flake8"], code: 1 });
   });
 
   test("counts a program that is not installed as skipped", async () => {
