@@ -51,7 +51,8 @@ function judgeOther(stack: ObservedStack, other: OtherStatus): StackFinding[] {
   if (condition === "gone") return [asDrift("is gone.")];
   if (state === "unreachable") {
     // The warning of the provider says whether it is slow or out of reach.
-    return [asFault("drift", subject, "The API has not answered at its endpoint.")];
+    const remedy = "Check the controllers, and the route from this machine to them.";
+    return [asFault("drift", subject, "The API has not answered at its endpoint.", remedy)];
   }
   const drifted = driftBesidesClock(stack, other);
   const silent = drifted.flatMap((path) => /^unavailable\.(.*)/.exec(path)?.[1] ?? []);

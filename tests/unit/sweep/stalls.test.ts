@@ -29,6 +29,29 @@ test("status names the stalled program, and the app that is down behind it", asy
   }
 });
 
+test("an add-on without a pod is down, even before the lease is overdue", async () => {
+  for (const kind of ["deployments", "replicasets", "pods"]) {
+    site.objects.all(kind)[0].metadata.namespace = "flux-system";
+  }
+  site.objects.all("pods")[0].status = { phase: "Running" };
+  const { gains, text } = await status();
+  expect(gains).toEqual([]);
+  expect(text).toContain("1 warning: Deployment flux-system/web");
+});
+
+test("a controller whose probe has met a pause of the API is probed again", async () => {
+  const probe = site.machines.guestFacts.bind(site.machines);
+  let isPaused = true;
+  jest.spyOn(site.machines, "guestFacts").mockImplementation((name) => {
+    if (name !== "kc1" || !isPaused) return probe(name);
+    isPaused = false;
+    return probe(name).filter((line) => !/^k0s\t(api|alarms|members)\t/.test(line));
+  });
+  const { gains } = await status();
+  expect(isPaused).toBe(false);
+  expect(gains).toContain("exit code 0");
+});
+
 test("a restart is not green", async () => {
   for (const [title, { gains, text }] of await site.sweepStalls(() => restart("kw2"))) {
     expect(gains.filter((one) => one.startsWith("green"))).toEqual([]);
