@@ -45,3 +45,7 @@ export const COLLEAGUE_DOCS_LINK = `${DOCS}/everyday.md#let-a-colleague-join`;
 export const LAST_WRITES_REMEDY =
   "Its disks may have the only copy of the last writes. To get those files while its VMs stay " +
   `off, see ${DOCS}/returned-host.md`;
+
+export const RESTORE_CEPH_QUORUM =
+  "If Ceph has lost only its quorum, one monitor is enough to get its PVCs back: " +
+  "https://rook.io/docs/rook/latest/Troubleshooting/disaster-recovery/";

@@ -78,11 +78,12 @@ export async function locateClaims(
     const namespace = spec.csi?.volumeAttributes?.["clusterID"] ?? "";
     const monitors = ceph ? cephMonitorNodes(ceph, namespace) : [];
     const lost = monitors.filter(isForgotten);
-    const node = losesCephQuorum(monitors, lost)
-      ? lost[0]
-      : ceph?.osds
-          .map(pinnedNodeName)
-          .find((one) => isForgotten(one) && lostWith.includes(hostOf(one)));
+    if (lost[0] !== undefined && losesCephQuorum(monitors, lost)) {
+      return { data: "gone", loss: { node: lost[0], cause: "quorum lost" } };
+    }
+    const node = ceph?.osds
+      .map(pinnedNodeName)
+      .find((one) => isForgotten(one) && lostWith.includes(hostOf(one)));
     return node ? { data: "gone", loss: { node, cause: "host forgotten" } } : UNKNOWN_VOLUME_DATA;
   };
 

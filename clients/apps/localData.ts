@@ -30,7 +30,7 @@ export interface VolumeData {
 export interface VolumeLoss {
   /** The node that had the data. */
   node: string;
-  cause: "node left" | "host forgotten" | "directory missing";
+  cause: "node left" | "host forgotten" | "directory missing" | "quorum lost";
 }
 
 export interface WorkerDisks {
@@ -170,6 +170,8 @@ export function describeVolumeLoss({ node, cause }: VolumeLoss): string {
       return `${node} has left the cluster`;
     case "host forgotten":
       return `the hypervisor of ${node} is forgotten`;
+    case "quorum lost":
+      return `Ceph has no quorum, because the hypervisor of ${node} is forgotten`;
     case "directory missing":
       return `its directory is missing on ${node}`;
   }

@@ -1,4 +1,5 @@
 /** The claims and the directories in the plan of a recovery, and in its result. Pure. */
+import { RESTORE_CEPH_QUORUM } from "../../base/remedies";
 import { printable } from "../../base/printable";
 import {
   adviseToReattach,
@@ -25,10 +26,6 @@ const DOUBTS: Record<ClaimDoubt, string> = {
   "Ceph lost": "Ceph must be repaired first",
   "Ceph down": "Ceph has lost its quorum or a pool, and must be repaired first",
 };
-
-const RESTORE_CEPH_QUORUM =
-  "If Ceph has lost only its quorum, one monitor is enough to get its PVCs back: " +
-  "https://rook.io/docs/rook/latest/Troubleshooting/disaster-recovery/";
 
 const IF_STILL_USED = "if an app still has it";
 

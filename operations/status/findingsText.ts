@@ -1,17 +1,14 @@
 /** The findings of a stack and their verdict, for a terminal and for an issue. Pure. */
 import { getOrCreate } from "../../contract/collections";
-import { ownCommand } from "../../contract/commands";
 import { withRemedyBelow } from "../../contract/faults";
 import { list, plural, shortList } from "../../contract/plural";
 import { safeLine, warningText } from "../terminal/escape";
 import type { Terminal } from "../terminal/terminal";
 import { FINDING_SEVERITIES, hasOnlyNotes, isFaultFinding } from "./findings/finding";
 import type { StackFinding } from "./findings/finding";
+import { SEE_ALL, selectShown } from "./folding";
 
 const MAX_OBJECTS = 3;
-/** Of more findings of one kind, a screen shows only the first few. */
-const MAX_OF_KIND = 8;
-const FIRST_OF_KIND = 5;
 
 export const findingMessage = ({ what, remedy }: StackFinding): string =>
   warningText(withRemedyBelow(what, remedy || undefined));
@@ -39,17 +36,14 @@ function foldFindings(findings: readonly StackFinding[]): StackFinding[] {
   return findings.flatMap((one) => {
     const kind = kinds.get(findingKind(one)) ?? [];
     const place = kind.indexOf(one);
-    if (one.topic === "data" || kind.length <= MAX_OF_KIND || place < FIRST_OF_KIND) return one;
-    if (place > FIRST_OF_KIND) return [];
-    const rest = kind.slice(FIRST_OF_KIND);
+    const shown = selectShown(kind).length;
+    if (one.topic === "data" || place < shown) return one;
+    if (place > shown) return [];
+    const rest = kind.slice(shown);
     const what = `${rest.length} more of this kind: ${nameFindingObjects(rest)}`;
-    return { ...one, what, remedy: `To see them all: ${ownCommand("status --json")}` };
+    return { ...one, what, remedy: SEE_ALL };
   });
 }
-
-/** The last line of a list that is too long for a screen. */
-export const describeRowsLeftOut = (count: number): string =>
-  `and ${count} more. To see them all: ${ownCommand("status --json")}`;
 
 /** `2 faults and 1 note` */
 export function countFindings(findings: readonly StackFinding[]): string {

@@ -29,7 +29,8 @@ import type {
 import { hasOneNextStep } from "./findings/recovery";
 import { driftedSiteKeys } from "./findings/resources";
 import type { ServiceStatus } from "./findings/services";
-import { describeRowsLeftOut, formatFindingsAndVerdict } from "./findingsText";
+import { formatFindingsAndVerdict } from "./findingsText";
+import { describeRowsLeftOut } from "./folding";
 import {
   RELEASED_PV_COLUMNS,
   lostVolumesText,

@@ -7,11 +7,9 @@ import { DOCS } from "../../contract/manual";
 import { list, plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, RetentionStatus } from "../stack/releasedVolumes";
 import { safeLine } from "../terminal/escape";
-import { describeRowsLeftOut } from "./findingsText";
+import { foldRows } from "./folding";
 
 const MAX_NAMES = 20;
-/** Each recovery adds some, and nothing is left to do for them. */
-const MAX_LOST_VOLUMES = 5;
 
 export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER PVC", "SIZE", "AGE", "SINCE", ""];
 
@@ -78,11 +76,9 @@ export function pvRetentionText({ released, uncovered }: RetentionStatus): strin
  */
 export function lostVolumesText(lost: readonly ReleasedVolume[]): string {
   if (lost.length === 0) return "";
-  const rest = lost.length - MAX_LOST_VOLUMES;
   return [
     "Former volumes that no worker has. Their PVCs may have had newer volumes:",
-    ...lost.slice(0, MAX_LOST_VOLUMES).map(({ name, claim }) => `  ${name}  ${claim}`),
-    ...(rest > 0 ? [`  ${describeRowsLeftOut(rest)}`] : []),
+    ...foldRows(lost.map(({ name, claim }) => `${name}  ${claim}`)).map((row) => `  ${row}`),
     `Only the old disk shows which has the last writes: ${DOCS}/returned-host.md#get-the-files`,
     `Remove one from this list: ${ownCommand("purge VOLUME")}`,
   ].join("\n");

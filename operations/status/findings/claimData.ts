@@ -1,8 +1,10 @@
 /** Finds the claims whose data is gone, is being restored, or is short of copies. Pure. */
 import { knownRows, knownValue } from "../../../base/reading";
+import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { ownCommand } from "../../../contract/commands";
 import { list, plural, shortList } from "../../../contract/plural";
+import { foldRows } from "../folding";
 import { claimRowNames, claimsSubcommand, joinClaimRows, mayHaveUnseenBackups } from "./claimRows";
 import type { ClaimRow } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";
@@ -56,6 +58,13 @@ function listUnreadPlaces({ loss, unread = [] }: ClaimRow): string[] {
       "If it returns, remove forget: true, and run up.",
     );
   }
+  if (loss?.cause === "quorum lost") {
+    lines.push(
+      `If the hypervisor of ${loss.node} returns, remove forget: true, and run up.`,
+      RESTORE_CEPH_QUORUM,
+      `If no monitor is left: ${ownCommand("recover")}`,
+    );
+  }
   if (unread.length > 0) {
     lines.push(`No disk of ${list(unread)} was read. Bring that up, and repeat this command.`);
   }
@@ -73,15 +82,19 @@ function judgeGoneData(
   const verdict = gone.every(isSeenToBeGone) ? "gone" : "out of reach";
   const what = [
     `The data of ${plural(gone.length, "PVC")} is ${verdict}:`,
-    ...gone.map(({ claim, loss }) => (loss ? `${claim}: ${describeVolumeLoss(loss)}` : claim)),
+    ...foldRows(
+      gone.map(({ claim, loss }) => (loss ? `${claim}: ${describeVolumeLoss(loss)}` : claim)),
+    ),
   ];
 
   const ofApps = gone.filter(({ claim }) => claim !== giteaClaim);
+  // Without its quorum, Ceph takes no restore, and may still have newer data than the backups.
+  const restorable = ofApps.filter(({ loss }) => loss?.cause !== "quorum lost");
   // `pvc restore` also offers incomplete backups, and those of an earlier volume.
-  const saved = ofApps.filter(
+  const saved = restorable.filter(
     ({ newest, state = "excluded" }) => isPartial || newest !== undefined || state !== "excluded",
   );
-  const unsaved = ofApps.filter((row) => !saved.includes(row));
+  const unsaved = restorable.filter((row) => !saved.includes(row));
   const remedy = [...new Set(ofApps.flatMap(listUnreadPlaces))];
   if (gone.some(({ claim }) => claim === giteaClaim)) {
     remedy.push("To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:");

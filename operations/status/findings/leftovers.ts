@@ -3,8 +3,10 @@ import { knownRows } from "../../../base/reading";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import { adviseOnDirectories, describeDirectory } from "../../../clients/apps/directories";
 import { ownCommand } from "../../../contract/commands";
+import { DOCS } from "../../../contract/manual";
 import { shortList } from "../../../contract/plural";
 import { purgeOrphansCommand } from "../../stack/orphans";
+import { foldRows, selectShown } from "../folding";
 import { claimRowNames } from "./claimRows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
@@ -13,7 +15,10 @@ import type { ObservedStack } from "./observedStack";
 export function findLeftovers(stack: ObservedStack): StackFinding[] {
   const orphans = stack.orphans.filter(({ isAbandoned }) => !isAbandoned);
   if (orphans.length === 0) return [];
-  const what = ["This belongs to this stack, but is not in the state:", ...orphans.map(orphanRow)];
+  const what = [
+    "This belongs to this stack, but is not in the state:",
+    ...foldRows(orphans.map(orphanRow)),
+  ];
   const remedy = adviseOnOrphans({ ...stack, orphans });
   return [asWarning("leftover", "leftovers", what.join("\n"), remedy)];
 }
@@ -22,12 +27,16 @@ export function findLeftovers(stack: ObservedStack): StackFinding[] {
 export function findAbandonedDisks({ orphans }: ObservedStack): StackFinding[] {
   const images = orphans.filter(({ isAbandoned }) => isAbandoned);
   if (images.length === 0) return [];
-  const what = ["A recovery has set these disks aside:", ...images.map(orphanRow)];
-  const purges = [...new Set(images.map(({ host }) => host))].map((host) => {
-    const there = images.filter((one) => one.host === host);
+  const what = ["A recovery has set these disks aside:", ...foldRows(images.map(orphanRow))];
+  // No command erases a disk that the screen does not show.
+  const shown = selectShown(images);
+  const purges = [...new Set(shown.map(({ host }) => host))].map((host) => {
+    const there = shown.filter((one) => one.host === host);
     return `  ${purgeOrphansCommand(host, there)}`;
   });
-  const advice = "First get the files that you need. Then erase the disks for good:";
+  const advice =
+    `They may have the only copy of their last writes: ${DOCS}/returned-host.md\n` +
+    "First get the files that you need. Then erase the disks for good:";
   return [asWarning("leftover", "abandoned disks", what.join("\n"), advice, ...purges)];
 }
 
@@ -36,9 +45,9 @@ export function findStrayData({ apps }: ObservedStack): StackFinding[] {
   if (directories.length === 0) return [];
   const what = [
     "No volume refers to these directories. They may have the only copy of an app's data:",
-    ...directories.map(describeDirectory),
+    ...foldRows(directories.map(describeDirectory)),
   ];
-  const remedy = adviseOnDirectories(directories);
+  const remedy = adviseOnDirectories(selectShown(directories));
   return [asWarning("data", "directories without a volume", what.join("\n"), ...remedy)];
 }
 

@@ -207,7 +207,8 @@ export function tabulateStack(
           host,
           kind,
           name,
-          text: describeOrphan(orphan),
+          // The finding about abandoned disks warns once for all of them.
+          text: isAbandoned ? orphan.text : describeOrphan(orphan),
           ...(isAbandoned && { isAbandoned }),
         };
       }),

@@ -155,7 +155,9 @@ describe("a claim on Ceph", () => {
         { members, closed: (host) => (hosts.includes(host) ? "forgotten" : undefined) },
       );
     expect(await without("hv2")).toMatchObject([{ copy: "yes", data: "unknown" }]);
-    expect(await without("hv2", "hv3")).toMatchObject([{ data: "gone", loss: { node: "kw2" } }]);
+    expect(await without("hv2", "hv3")).toMatchObject([
+      { data: "gone", loss: { node: "kw2", cause: "quorum lost" } },
+    ]);
   });
 
   function claimsWith(change: object, disks: Partial<WorkerDisks> = {}) {
