@@ -89,11 +89,11 @@ export const unreadApps = (unread: UnreadPart): AppsStatus => ({
 });
 
 /**
- * - `claims`: only their data and their backups.
- * - `suspects`: also the workloads. It logs in to a worker only for a claim whose pod cannot start.
+ * - `suspects`: the workloads, and the data and backups of claims. It logs in to a worker only for
+ *   a claim whose pod cannot start.
  * - `all`: also the objects of Flux, and the copies of Ceph.
  */
-export type AppsDepth = "all" | "claims" | "suspects";
+export type AppsDepth = "all" | "suspects";
 
 /**
  * The number of requests does not grow with the cluster. A failed one hides no other result.
@@ -112,15 +112,11 @@ export async function readAppsStatus(
   const tryRead = recordGaps(gaps);
   // The OSDs show what Ceph has lost with a host.
   const hasLostHost = pool.names().some((host) => pool.closed(host) === "forgotten");
-  const listing =
-    depth !== "claims" || hasLostHost
-      ? takeReading("the workloads", listAllWorkloads(objects))
-      : Promise.resolve(NOT_NEEDED);
+  const listing = takeReading("the workloads", listAllWorkloads(objects));
 
   const readUnready = async (): Promise<AppsStatus["unready"]> => {
     const workloads = await listing;
     if (!workloads.isRead) return workloads;
-    if (depth === "claims") return NOT_NEEDED;
     return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
   const readClaims = async (): Promise<ClaimStatus[]> => {

@@ -84,7 +84,7 @@ function namespace(finalizer: string, metadata = NOW) {
 
 const BUCKET = { [`${BACKUP_MAPS}/backups`]: settingsMap({ created: hoursAgo(1) }) };
 
-describe.each<AppsDepth>(["all", "claims", "suspects"])("at the depth %s", (depth) => {
+describe.each<AppsDepth>(["all", "suspects"])("at the depth %s", (depth) => {
   test.each<[string, Lists, string[]]>([
     ["a PVC in use", { [CLAIMS]: [claim()], [PODS]: [user()] }, []],
     ["a deleted PVC in use", { [CLAIMS]: [claim(NOW)], [PODS]: [user()] }, ["fault PVC shop/data"]],
