@@ -6,7 +6,7 @@ import { safeLine, warningText } from "../terminal/escape";
 import type { Terminal } from "../terminal/terminal";
 import { FINDING_SEVERITIES, hasOnlyNotes, isFaultFinding } from "./findings/finding";
 import type { StackFinding } from "./findings/finding";
-import { SEE_ALL, selectShown } from "./folding";
+import { SEE_ALL, selectShown } from "./findings/folding";
 
 const MAX_OBJECTS = 3;
 

@@ -30,7 +30,7 @@ import { hasOneNextStep } from "./findings/recovery";
 import { driftedSiteKeys } from "./findings/resources";
 import type { ServiceStatus } from "./findings/services";
 import { formatFindingsAndVerdict } from "./findingsText";
-import { describeRowsLeftOut } from "./folding";
+import { describeRowsLeftOut } from "./findings/folding";
 import {
   RELEASED_PV_COLUMNS,
   lostVolumesText,

@@ -7,7 +7,7 @@ import { DOCS } from "../../contract/manual";
 import { list, plural, shortList } from "../../contract/plural";
 import type { ReleasedVolume, RetentionStatus } from "../stack/releasedVolumes";
 import { safeLine } from "../terminal/escape";
-import { foldRows } from "./folding";
+import { foldRows } from "./findings/folding";
 
 const MAX_NAMES = 20;
 

@@ -4,7 +4,7 @@ import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { ownCommand } from "../../../contract/commands";
 import { list, plural, shortList } from "../../../contract/plural";
-import { foldRows } from "../folding";
+import { foldRows } from "./folding";
 import { claimRowNames, claimsSubcommand, joinClaimRows, mayHaveUnseenBackups } from "./claimRows";
 import type { ClaimRow } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";

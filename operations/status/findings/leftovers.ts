@@ -6,7 +6,7 @@ import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { shortList } from "../../../contract/plural";
 import { purgeOrphansCommand } from "../../stack/orphans";
-import { foldRows, selectShown } from "../folding";
+import { foldRows, selectShown } from "./folding";
 import { claimRowNames } from "./claimRows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";

@@ -26,8 +26,7 @@ import type {
   ServiceObservations,
   StackObservations,
 } from "../../stack/stackObserver";
-import { nameResource } from "../subjects";
-import type { ResourceReport } from "../subjects";
+import { nameResource } from "./resourceNames";
 import { buildServiceStatuses } from "./services";
 import type { ServiceStatus } from "./services";
 
@@ -56,7 +55,7 @@ export interface ObservedStack {
   /** A recovery runs, or was interrupted. */
   isInRecovery: boolean;
   /** What the provider has warned of while it read the resources. */
-  reports: ResourceReport[];
+  reports: { resource: string; text: string; isFault: boolean }[];
   ownership: Ownership;
   /** What the loss of each hypervisor would cost. Empty without a cluster. */
   losses: HostLoss[];

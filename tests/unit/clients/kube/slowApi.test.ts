@@ -97,13 +97,13 @@ async function failureOfPausedApi(...others: ApiConnection[]): Promise<string> {
 /** The port accepts connections, but nothing arrives before the end of the pause. */
 function connectWithPause(pauseMs: number): ApiConnection {
   const end = Date.now() + pauseMs;
-  const open: KubeApiEndpoint["open"] = async (limits, port) => {
+  const open: KubeApiEndpoint["open"] = (limits, port) => {
     const sent = new PassThrough();
     const received = new PassThrough();
     const resume = async () => sent.pipe(await api.endpoint.open(limits, port)).pipe(received);
     // The client has given up on an older connection.
     if (end <= limits.deadline) setTimeout(resume, end - Date.now());
-    return Duplex.from({ readable: received, writable: sent });
+    return Promise.resolve(Duplex.from({ readable: received, writable: sent }));
   };
   return new ApiConnection({ ...api.endpoint, open }, identity);
 }

@@ -223,7 +223,7 @@ describe("the faults of the stack", () => {
     [{ faults: [] }, /is deployed/],
     [{ warnings: ["Flux: apps is in progress"] }, /is deployed/],
     [{ warnings: ["apps fails"], faults: ["apps fails"] }, /fault apps fails\n.*1 fault: Flux/],
-    [{ condition: "unread", reason: "no route" }, /Not read: FluxHandOver flux\n +no route/],
+    [{ condition: "unread", reason: "no route" }, /Not read: Flux\n +no route/],
   ])("are read again after a change: %j", async (now, says) => {
     readResourcesAs(now);
     sendInEachRun(fault);

@@ -1,16 +1,18 @@
 /** Findings name the VM, the host or the app, and never a type of resource. */
 import { parseProviderConfig } from "../../../../base/parseConfig";
+import type { ResourceType } from "../../../../contract/resources";
 import { RESOURCE_DECLARATIONS } from "../../../../contract/resources/declarations";
 import { tabulateStack } from "../../../../operations/status/findings/observedStack";
-import { nameReportSubjects, nameResource } from "../../../../operations/status/subjects";
+import { nameResource } from "../../../../operations/status/findings/resourceNames";
+import { nameReportSubjects } from "../../../../operations/status/subjects";
 import { urnOf } from "../plan/eventLog";
 import { statusOf } from "./statusOf";
 
-const TYPES = Object.keys(RESOURCE_DECLARATIONS);
+const TYPES = Object.values(RESOURCE_DECLARATIONS).map(({ type }) => type);
 const INPUTS = { host: "hv1", name: "kw1", vm: "kw1", releaseName: "cilium", role: "worker" };
 
 /** It has only the inputs of its type. The name in its URN shows if another one is used. */
-function resourceOf(type: string) {
+function resourceOf(type: ResourceType) {
   const { shape } = RESOURCE_DECLARATIONS[type].inputs;
   const inputs = Object.fromEntries(Object.entries(INPUTS).filter(([key]) => key in shape));
   return { urn: urnOf(type, "own-id"), type: `microvm:index:${type}`, id: "own-id", inputs };

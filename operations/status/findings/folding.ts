@@ -1,5 +1,5 @@
 /** Keeps a long list to what a person reads. The JSON has all of it. Pure. */
-import { ownCommand } from "../../contract/commands";
+import { ownCommand } from "../../../contract/commands";
 
 const MAX_SHOWN = 8;
 const FIRST_OF_MANY = 5;
