@@ -71,6 +71,14 @@ export async function commitNewValue(): Promise<string> {
   return value;
 }
 
+/** Gives the app a new pod that no node can run, so that an `up` waits for it in vain. */
+export async function commitBrokenApp(): Promise<void> {
+  const text = readFileSync(MANIFEST, "utf8");
+  const selector = "      nodeSelector: { absent: label }\n";
+  writeFileSync(MANIFEST, text.replace(/^ {6}containers:/m, `${selector}$&`));
+  await run(["git", "commit", "--message=Break the app", MANIFEST], { cwd: gitOpsTree });
+}
+
 const timed = (...command: string[]): Promise<number> =>
   seconds(inOperator(command), { cwd: checkout, env: labEnvironment(), timeoutSeconds: 900 });
 

@@ -118,10 +118,11 @@ export class Stack {
 export async function seconds(
   command: readonly string[],
   options: { cwd?: string; env: NodeJS.ProcessEnv; timeoutSeconds: number },
+  exitCode = 0,
 ): Promise<number> {
   const start = hrtime.bigint();
   const result = await attempt(command, options);
   const elapsed = Number(hrtime.bigint() - start) / 1e9;
-  if (result.code !== 0) throw new CommandError(failure(command, result));
+  if (result.code !== exitCode) throw new CommandError(failure(command, result));
   return elapsed;
 }

@@ -8,7 +8,7 @@ import { labEnvironment } from "../../lab/stack/environment";
 import { addOnsBegun } from "../../lab/stack/up";
 import { attempt, run } from "../../support/command";
 import { say, step } from "../../support/progress";
-import { commitNewValue } from "../commands";
+import { commitBrokenApp, commitNewValue } from "../commands";
 import { aligned, rounded } from "../figures";
 import type { Options } from "../options";
 import { seconds } from "../stack";
@@ -19,6 +19,7 @@ interface Command {
   name: string;
   words: string[];
   prepare?: () => Promise<unknown>;
+  exitCode?: number;
 }
 
 const STATUS: Command = { name: "status", words: ["status"] };
@@ -30,6 +31,13 @@ const COMMANDS: Command[] = [
   { name: "up, one manifest", words: ["up", "--yes"], prepare: commitNewValue },
   RESTART,
 ];
+/** It comes last, because the app stays broken. */
+const BROKEN_APP: Command = {
+  name: "up, broken app",
+  words: ["up", "--yes"],
+  prepare: commitBrokenApp,
+  exitCode: 5,
+};
 const LOSS_PERCENT = 2;
 /** How many processes of kubectl fill the cluster. */
 const WRITERS = 4;
@@ -59,11 +67,12 @@ export async function measureTraffic({ sizes: [namespaces = 1] }: Options): Prom
     const lossy = await withSlowLink(LOSS_PERCENT, () =>
       measure(`large, ${ROUND_TRIP_MS} ms, ${LOSS_PERCENT} % loss`, [STATUS, RESTART]),
     );
+    const broken = await measure("large", [BROKEN_APP]);
     const withRoundTrips = far.map((one, index) => {
       const extraMs = (one.seconds - (small[index]?.seconds ?? 0)) * 1000;
       return { ...one, roundTrips: Math.round(extraMs / ROUND_TRIP_MS) };
     });
-    return [...small, ...withRoundTrips, ...large, ...lossy];
+    return [...small, ...withRoundTrips, ...large, ...broken, ...lossy];
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -91,12 +100,12 @@ async function measureEach(
   const recorder = JSON.stringify(join(__dirname, "recorder.js"));
   const options = inLab({ NODE_OPTIONS: `--require ${recorder}`, BENCH_RECORD: record });
   const all: Traffic[] = [];
-  for (const { name, words, prepare } of commands) {
+  for (const { name, words, prepare, exitCode } of commands) {
     await prepare?.();
     writeFileSync(record, "");
     const before = await receivedBytes();
     const command = inOperator(["pulumi-microvm", ...words]);
-    const time = await step(`${lab}: ${name}`, () => seconds(command, options));
+    const time = await step(`${lab}: ${name}`, () => seconds(command, options, exitCode));
     const lines = readFileSync(record, "utf8").split("\n");
     const traffic = {
       lab,
