@@ -76,7 +76,11 @@ export function encodeScriptParameters(parameters: Parameters): string {
   return `${lines.join("")}\n`;
 }
 
+/** Comments are a third of a script. On a new connection, 14 kB more can cost a round trip. */
+const COMMENT_LINES = /^ *#( .*)?\n/gm;
+
 /** The stdin of COMMAND. `payload` follows the parameters; the script reads it. */
-export function encodeScriptStdin(text: string, parameters: Parameters, payload = ""): string {
+export function encodeScriptStdin(script: string, parameters: Parameters, payload = ""): string {
+  const text = script.replace(COMMENT_LINES, "");
   return `${Buffer.byteLength(text)}\n${text}${encodeScriptParameters(parameters)}${payload}`;
 }

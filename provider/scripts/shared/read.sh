@@ -1,5 +1,13 @@
 # needs: lib
-# The main script of a probe: prints all facts once.
+# The main script of a probe: prints all facts once, in one write. TCP starts with ten packets for
+# each round trip, and sshd would send one for each line.
 read_parameters
-probe
+set +e
+probed=$(
+  set -e
+  probe
+)
+code=$?
+printf '%s\n' "$probed"
+[ "$code" -eq 0 ] || exit "$code"
 finish
