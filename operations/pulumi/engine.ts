@@ -1,7 +1,7 @@
 /** Runs `pulumi preview`, `up` or `destroy`, and records it in files that only the user reads. */
 import type { ChildProcess } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { ADVICE_FILE_ENV } from "../../base/adviceFile";
 import { tryReadFile } from "../../base/files";
@@ -86,6 +86,9 @@ type Display = Follower | "own output" | "log";
 /** With these options, the user asks for Pulumi's own output. */
 const OF_OUTPUT = /^(-[djv]|--(diff|json|debug|verbose|logtostderr|output|show-))/;
 
+/** Pulumi's default is four for each processor, but our steps mostly wait for the hosts. */
+const MIN_PARALLEL_STEPS = 32;
+
 /** How many lines of stderr a report shows if the engine wrote no event. */
 const MAX_LINES = 40;
 
@@ -161,6 +164,7 @@ function engineVariables(
   const { adoptsObjects, isMachinesOnly, areClaimsPending, isRecovery, lockHolder, lease } =
     settings;
   return {
+    PULUMI_PARALLEL: String(Math.max(MIN_PARALLEL_STEPS, 4 * availableParallelism())),
     ...withoutEngineProxy(process.env),
     TMPDIR: directory,
     // `--event-log` is a hidden option.
