@@ -146,12 +146,13 @@ export class GitServer {
    */
   private async ensureOrganization(owner: string): Promise<void> {
     const rights = `users/${this.account.user}/orgs/${owner}/permissions`;
-    if ((await this.get(rights)) === undefined) {
+    const found = await this.get(rights);
+    if (found === undefined) {
       const body = { username: owner, visibility: "private" };
       await this.make("orgs", body, `orgs/${owner}`);
     }
     // Gitea also answers for a user account, which has no owner.
-    const { is_owner: isOwner } = permissions.parse(await this.get(rights));
+    const { is_owner: isOwner } = permissions.parse(found ?? (await this.get(rights)));
     if (!isOwner) throw foreignOwner(this.title, this.account.user, owner);
   }
 

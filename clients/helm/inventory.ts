@@ -19,8 +19,8 @@ import { isWorkload } from "./manifests";
 import type { Manifest } from "./manifests";
 
 const LOOK_MS = 20_000;
-/** More would spend their time limit in the queue for a connection. */
-const READS_AT_ONCE = 4;
+/** Most of them share a list. More could spend their time limit in the queue for a connection. */
+const READS_AT_ONCE = 32;
 /** They end, and Kubernetes may then delete them. To create one again would repeat its work. */
 const TRANSIENT = ["Job", "Pod"];
 

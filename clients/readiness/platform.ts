@@ -98,7 +98,10 @@ export function cephGate(namespace: string, name: string, osds: number, needsWri
   return {
     what: `CephCluster ${namespace}/${name} is Ready with ${plural(osds, "OSD")}`,
     async look(objects) {
-      const object = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+      const [object, found] = await Promise.all([
+        objects.get(`${ROOK}/${namespace}/cephclusters/${name}`),
+        upOsds(objects, namespace),
+      ]);
       if (object === undefined) return { why: "it does not exist", about: [] };
       const about: NotReadySubject[] = [
         { kind: "object", object },
@@ -107,7 +110,6 @@ export function cephGate(namespace: string, name: string, osds: number, needsWri
       const status = ceph.parse(object.status ?? {});
       const phase = `it is ${status.phase}${status.message === "" ? "" : `: ${status.message}`}`;
       if (status.phase !== "Ready") return { why: phase, about };
-      const found = await upOsds(objects, namespace);
       if (found < osds) return { why: `${phase}, with ${plural(found, "OSD")} up`, about };
       if (!needsWrites) return undefined;
       if (isStale(object) && Date.now() - (staleSince ??= Date.now()) < STALE_MS) {
@@ -130,11 +132,14 @@ export async function whyCephBlocksWrites(
   namespace: string,
   name: string,
 ): Promise<Unmet | undefined> {
-  const cluster = await objects.get(`${ROOK}/${namespace}/cephclusters/${name}`);
+  const [cluster, allPools] = await Promise.all([
+    objects.get(`${ROOK}/${namespace}/cephclusters/${name}`),
+    objects.list(`${ROOK}/${namespace}/cephblockpools`),
+  ]);
   const checks = Object.entries(ceph.parse(cluster?.status ?? {}).ceph?.details ?? {})
     .filter(([code]) => BLOCKING.includes(code))
     .map(([code, { message }]) => `${code}: ${message}`);
-  const pools = (await objects.list(`${ROOK}/${namespace}/cephblockpools`)).filter(isPoolPending);
+  const pools = allPools.filter(isPoolPending);
   const reasons = [
     ...pools.map(({ metadata }) => `CephBlockPool ${metadata.name} is not Ready`),
     ...checks,

@@ -75,8 +75,11 @@ export async function observeFluxBootstrap(
 ): Promise<Pick<State, "status" | "writers">> {
   const applier = new Applier(context.pool.cluster(), context, FLUX_MANAGER);
   const state: Pick<State, "status" | "writers"> = { status: "ready", writers: {} };
-  for (const { title, object } of objectsOf(wanted)) {
-    const { writer = PULUMI, status } = await see(context, wanted, applier, object);
+  const looks = objectsOf(wanted).map(async ({ title, object }) => ({
+    title,
+    ...(await see(context, wanted, applier, object)),
+  }));
+  for (const { title, writer = PULUMI, status } of await Promise.all(looks)) {
     state.writers[title] = writer;
     if (status !== "ready") state.status = status;
   }

@@ -92,7 +92,6 @@ function refuseUnbuildable(
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const cluster = context.pool.cluster();
   const limit = new PodWaitLimit(context, cluster, context.workSeconds);
-  refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
   await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
@@ -101,18 +100,18 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     remedy: `${ownCommand("status")} shows what fails, with a remedy. Follow it, and run up.`,
     place: `cluster ${cluster.config.name}`,
   });
-  const objects = await readFluxSync(cluster.objects(context), wanted);
-  // The children get the remaining time of the same limit.
-  await awaitFluxChildren(
-    context,
-    limit,
-    `Kustomization ${wanted.namespace}/${wanted.kustomization}`,
-  );
-  // The commit may have added CRDs of Flux.
-  await guardFromPruning(fluxKubeApi(context), wanted.namespace);
-  await reportFluxAfterUp(context);
+  const [objects] = await Promise.all([
+    readFluxSync(cluster.objects(context), wanted),
+    // The children get the remaining time of the same limit.
+    awaitFluxChildren(context, limit, `Kustomization ${wanted.namespace}/${wanted.kustomization}`),
+  ]);
+  const [{ writers }] = await Promise.all([
+    observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
+    // The commit may have added CRDs of Flux.
+    guardFromPruning(fluxKubeApi(context), wanted.namespace),
+    reportFluxAfterUp(context),
+  ]);
   const state = reached(context, wanted, objects);
-  const { writers } = await observeFluxBootstrap(within(context, LOOK_SECONDS), wanted);
   return { ...state, writers: { ...state.writers, ...writers } };
 }
 
@@ -197,13 +196,15 @@ export const fluxHandOverResource: ResourceDefinition<Inputs, State> = {
   /** What fails after the hand-over is a warning and no drift, because `up` cannot repair it. */
   async observe(context, wanted, recorded, before) {
     if (recorded === undefined || before?.stopped === true) return recorded;
-    const objects = await look(context, wanted);
-    // An update reports at its end.
-    if (before === undefined) await withFluxApiErrors(context, () => report(context, wanted));
-    const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
-    const { status, writers } = await withFluxApiErrors(context, () =>
-      observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
+    const [objects, { status, writers }] = await withFluxApiErrors(context, () =>
+      Promise.all([
+        readFluxSync(fluxKubeApi(context), wanted),
+        observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
+        // An update reports at its end.
+        before === undefined ? report(context, wanted) : undefined,
+      ]),
     );
+    const exists = objects.gitRepository !== undefined && objects.kustomization !== undefined;
     return {
       status: exists ? status : "absent",
       revision: recorded.revision,
@@ -229,6 +230,8 @@ export const fluxHandOverResource: ResourceDefinition<Inputs, State> = {
   async converge(context, wanted, _observed, recorded, before) {
     const isOptional = recorded?.status === "ready" && onlyStarts(wanted, before);
     if (isOptional && (await mayRest(context, wanted))) return recorded;
+    // `refuse` has let a start pass.
+    if (onlyStarts(wanted, before)) refuseSuspended(wanted, await look(context, wanted));
     return withFluxApiErrors(context, () => handOver(context, wanted));
   },
 
