@@ -211,14 +211,14 @@ async function readMendedMembers(
 /** Adds the directories without a volume, and the released ones: one script on each member. */
 export async function withStrayDirectories(
   context: ReadContext,
-  apps: AppsStatus,
+  reading: Promise<AppsStatus>,
 ): Promise<AppsStatus> {
   const call = within(context, ANSWER_SECONDS);
   const found = findStrayDirectories(call, "quick", true).then(async (search) => {
     const objects = call.pool.cluster().objects(call);
     return { ...search, directories: await withLikelyClaims(objects, search.directories) };
   });
-  const search = await takeReading("the PVCs", found);
+  const [apps, search] = await Promise.all([reading, takeReading("the PVCs", found)]);
   if (!search.isRead) return { ...apps, strayDirectories: search };
   const { members } = context.pool.cluster().config;
   const gaps = search.value.unread

@@ -93,7 +93,7 @@ export async function sendDataSurvey(
   type: string,
   inputs: WireMap,
 ): Promise<void> {
-  const part = `${type} ${parseUrn(context.urn).name}`;
+  const part = type === "K0sCluster" ? "the cluster" : parseUrn(context.urn).name;
   const reading = await takeReading(part, surveyResourceData(context, type, inputs));
   const survey = reading.isRead ? reading.value : { gaps: [reading] };
   if (survey !== undefined) context.log.notice({ kind: "survey", urn: context.urn, survey });

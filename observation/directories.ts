@@ -13,7 +13,7 @@ import { ownCommand } from "../contract/commands";
 import { isWorker } from "../contract/names";
 import { list } from "../contract/plural";
 import type { ReadContext } from "./connections";
-import { contactGuest } from "./guests";
+import { askMember } from "./guests";
 import { readRecoveryRecord } from "./recoveryRecord";
 
 export interface DiskSearch {
@@ -36,19 +36,15 @@ export async function searchMemberDisks(
   const unread: DiskSearch["unread"] = [];
   const searches = Object.entries(pool.config.cluster?.members ?? {}).map(async ([vm, member]) => {
     const { host, address, role, hostName: node = vm } = member;
-    const contact = await contactGuest(context, { name: vm, host, address }).catch(() => undefined);
-    if (contact?.k0s === undefined) {
-      if (isWorker(role) && contact?.isForgotten !== true) unread.push({ vm });
+    const asked = await askMember(context, { name: vm, host, address }, (guest, call) =>
+      listUnknownDirectories(guest, call, { vm, node }, { known, effort, measured }),
+    ).catch(() => undefined);
+    if (asked?.answer === undefined) {
+      if (isWorker(role) && asked?.contact.isForgotten !== true) unread.push({ vm });
       return [];
     }
     try {
-      const guest = pool.guest(host, { name: vm, address });
-      return await listUnknownDirectories(
-        guest,
-        context,
-        { vm, node },
-        { known, effort, measured },
-      );
+      return await asked.answer;
     } catch (error) {
       unread.push({ vm, failure: errorText(error) });
       return [];

@@ -6,7 +6,7 @@ import { ANSWER_SECONDS } from "../clients/host/guest";
 import { findGuestPaths } from "../clients/host/reads";
 import { listPersistentVolumes } from "../clients/kube/volumes";
 import type { ReadContext } from "./connections";
-import { contactGuest } from "./guests";
+import { askMember } from "./guests";
 
 /** For `locateClaims` and `observeLocalData`. A guest that does not answer is no error. */
 export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"]): WorkerDisks {
@@ -22,10 +22,10 @@ export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"
     },
     async findPaths(name, { host, address }, paths): Promise<Map<string, boolean>> {
       try {
-        const { k0s } = await contactGuest(context, { name, host, address });
-        if (k0s === undefined) return new Map();
-        const guest = pool.guest(host, { name, address });
-        return await findGuestPaths(guest, within(context, ANSWER_SECONDS), paths);
+        const { answer } = await askMember(context, { name, host, address }, (guest, call) =>
+          findGuestPaths(guest, within(call, ANSWER_SECONDS), paths),
+        );
+        return (await answer) ?? new Map<string, boolean>();
       } catch (error) {
         if (context.signal.aborted) throw error;
         return new Map();

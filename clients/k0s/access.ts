@@ -2,6 +2,9 @@
  * The provider's access to the cluster. Each provider process has one instance. It reads the client
  * certificate once, sends requests to any controller that answers, and shares the observed state
  * between all resources.
+ *
+ * Reading that certificate takes a login to a guest, or about 15 round trips. So a process that
+ * only reads uses the token of the stack's kubeconfig instead, if the first controller accepts it.
  */
 import type { Duplex } from "node:stream";
 import { isController } from "../../contract/names";
@@ -15,12 +18,15 @@ import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { vmHostName } from "../../base/clusterConfig";
 import type { ClusterConfig, ClusterMember } from "../../contract/resources/config";
+import { acceptsAdminToken } from "./adminAccount";
 import { readEtcdAlarms } from "./etcdAlarms";
 import { findApiIdentity, findLiveController } from "./identity";
 import type { FoundApiIdentity, ClusterNameAndCa } from "./identity";
 import type { K0sGuestApi } from "./k0sGuest";
+import { kubeconfigToken } from "./kubeconfig";
 import { ApiConnection } from "../kube/connection";
-import type { HttpAnswer, KubeApiRequest, KubeApiEndpoint, KubeCert } from "../kube/connection";
+import type { HttpAnswer, KubeApiRequest, KubeApiEndpoint } from "../kube/connection";
+import type { KubeCert, KubeLogin, KubeToken } from "../kube/connection";
 import { KubeClient } from "../kube/client";
 import type { KubeApi } from "../kube/client";
 import { KubeApiFailover } from "../kube/controllers";
@@ -51,13 +57,19 @@ export interface MemberConnector {
   closed(host: string): ClosedHostReason | undefined;
 }
 
-interface Opened extends FoundApiIdentity {
+interface Opened {
+  login: KubeLogin;
   controllers: KubeApiFailover;
   connections: ApiConnection[];
 }
 
 export class ClusterClient {
-  private readonly opened: SharedTask<Opened>;
+  private readonly opened: SharedTask<Opened & FoundApiIdentity>;
+  private token: KubeToken | undefined;
+  /** The connections with that token, from the first attempt on. */
+  private byToken: (Opened & { isAccepted?: true }) | undefined;
+  /** The calls that wait for a session, and would take that of the token. */
+  private readonly waiting = new Set<(session: Opened) => void>();
   private readonly seen: SharedTask<K0sState>;
   private readonly pulls: ImagePullWatcher;
   /** When the latest observation began, in milliseconds since the epoch. */
@@ -82,18 +94,36 @@ export class ClusterClient {
    * cluster are ignored. Only `K0sCluster` has the fingerprint in its state, and the engine reads
    * it before the members.
    */
-  bind(caFingerprint: string): void {
+  bind(caFingerprint: string, kubeconfig = ""): void {
     this.caFingerprint = caFingerprint;
+    this.token ??= kubeconfigToken(kubeconfig, caFingerprint);
+  }
+
+  /** Begins the one attempt with the kubeconfig's token. The first read does that at the latest. */
+  tryToken(call: Limits): void {
+    if (this.token === undefined || this.byToken !== undefined) return;
+    const session = (this.byToken = this.connect(this.token, this.controllers()[0]?.[0]));
+    const check = async ([first]: ApiConnection[]): Promise<void> => {
+      if (first === undefined || !(await acceptsAdminToken(first, call))) return;
+      this.byToken = { ...session, isAccepted: true };
+      for (const resolve of this.waiting) resolve(session);
+    };
+    check(session.connections).catch(() => undefined);
   }
 
   /** The provider's client certificate. Read from a controller once, and kept only in memory. */
   async identity(call: Call): Promise<KubeCert> {
-    return (await this.session(call)).identity;
+    return (await this.sessionByIdentity(call)).identity;
+  }
+
+  /** That certificate or the kubeconfig's token, whichever this process uses now. */
+  async login(call: Limits): Promise<KubeLogin> {
+    return (await this.session(call)).login;
   }
 
   /** The name of the controller that the client certificate was read from. */
   async controllerName(call: Call): Promise<string> {
-    return (await this.session(call)).controllerName;
+    return (await this.sessionByIdentity(call)).controllerName;
   }
 
   /** A client with the limits of this call. */
@@ -180,13 +210,27 @@ export class ClusterClient {
   }
 
   close(): void {
+    this.byToken?.controllers.close();
     void this.opened.peek()?.then(
       ({ controllers }) => controllers.close(),
       () => undefined,
     );
   }
 
-  private session(call: Limits): Promise<Opened> {
+  /** Each error comes from the session by the identity, which does not wait for the other one. */
+  private async session(call: Limits): Promise<Opened> {
+    if (!this.silences.onlyReads()) return this.sessionByIdentity(call);
+    if (this.byToken?.isAccepted === true) return this.byToken;
+    this.tryToken(call);
+    return new Promise((resolve, reject) => {
+      this.waiting.add(resolve);
+      void this.sessionByIdentity(call)
+        .then(resolve, reject)
+        .finally(() => this.waiting.delete(resolve));
+    });
+  }
+
+  private sessionByIdentity(call: Limits): Promise<Opened & FoundApiIdentity> {
     return this.opened.join(new Wait(this.config.name, call));
   }
 
@@ -200,21 +244,22 @@ export class ClusterClient {
     );
   }
 
-  private async open(call: Call): Promise<Opened> {
+  private async open(call: Call): Promise<Opened & FoundApiIdentity> {
     const guests = this.controllers().map(([name, member]) => this.guest(name, member));
-    const { identity, controllerName } = await findApiIdentity(call, this.known(), guests);
+    const found = await findApiIdentity(call, this.known(), guests);
+    const { ca, cert, key } = found.identity;
+    return { ...found, ...this.connect({ ca, cert, key }, found.controllerName) };
+  }
+
+  /** `answering`: the controller to begin with. Those before it have not answered. */
+  private connect(login: KubeLogin, answering: string | undefined): Opened {
     const connections = this.controllers().map(
-      ([name, member]) => new ApiConnection(this.endpointOf(name, member), identity),
+      ([name, member]) => new ApiConnection(this.endpointOf(name, member), login),
     );
-    // The controllers before it have not answered.
-    const first = connections.findIndex(({ endpoint }) => endpoint.name === controllerName);
+    const first = connections.findIndex(({ endpoint }) => endpoint.name === answering);
     const ordered = [...connections.slice(first), ...connections.slice(0, first)];
-    return {
-      identity,
-      controllerName,
-      connections,
-      controllers: new KubeApiFailover(this.config.name, ordered, this.silences),
-    };
+    const controllers = new KubeApiFailover(this.config.name, ordered, this.silences);
+    return { login, connections, controllers };
   }
 
   private endpointOf(name: string, place: MemberLocation): KubeApiEndpoint {
@@ -225,13 +270,13 @@ export class ClusterClient {
   /** Lists the nodes and etcd members, and asks each controller whether its API is ready. */
   private async look(call: Call): Promise<K0sState> {
     this.lookedAt = Date.now();
-    const { identity, controllers, connections } = await this.session(call);
+    const { login, controllers, connections } = await this.session(call);
     const [nodes, etcd, answering] = await Promise.all([
       listNodes(controllers, call),
       listEtcdMembers(controllers, call),
       answeringOf(connections, call, this.silences),
     ]);
-    const left = this.connectionsToRemovedMembers(etcd, identity);
+    const left = this.connectionsToRemovedMembers(etcd, login);
     const others = await answeringOf(left, call, this.silences);
     for (const connection of left) connection.close();
     const ours = answering.map((vm) => vmHostName(this.config, vm));
@@ -253,7 +298,7 @@ export class ClusterClient {
    */
   private connectionsToRemovedMembers(
     etcd: readonly EtcdMember[],
-    identity: KubeCert,
+    login: KubeLogin,
   ): ApiConnection[] {
     const host = this.controllers()[0]?.[1].host;
     const controllers = Object.entries(this.config.members).filter(([, one]) =>
@@ -264,7 +309,7 @@ export class ClusterClient {
     return etcd
       .filter(({ name, isJoined }) => isJoined && !known.has(name))
       .map(({ name, peerAddress: address }) => {
-        return new ApiConnection(this.endpointOf(name, { host, address }), identity);
+        return new ApiConnection(this.endpointOf(name, { host, address }), login);
       });
   }
 }

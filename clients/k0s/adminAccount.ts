@@ -7,7 +7,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import { KubeRestClient } from "../kube/objectClient";
+import type { ApiConnection } from "../kube/connection";
+import { KubeRestClient, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, KubeRequestSender } from "../kube/objectClient";
 
 /** Also the name of its ClusterRoleBinding. scripts/guests/k0s-forget.sh has it too. */
@@ -28,6 +29,16 @@ export const ADMIN_GRANT = {
 
 const isOurGrant = ({ roleRef, subjects }: KubeObject): boolean =>
   isDeepStrictEqual({ roleRef, subjects }, ADMIN_GRANT);
+
+/** Whether the API accepts the account's token on this connection, with all its rights. */
+export async function acceptsAdminToken(api: ApiConnection, limits: Limits): Promise<boolean> {
+  const { status, body } = await api.request(limits, {
+    method: "GET",
+    path: BINDING_PATH,
+    headers: {},
+  });
+  return status === 200 && isOurGrant(parseKubeObject(JSON.parse(body)));
+}
 
 const tokenStatus = z.object({ token: z.string().min(1) });
 

@@ -5,7 +5,7 @@ import type { CertificateValidity } from "../host/facts/k0sFacts";
 import { fromJson } from "../../contract/json";
 import { API_PORT } from "../../contract/names";
 import { certExpiresSoon } from "./k0sGuest";
-import type { KubeCert } from "../kube/connection";
+import type { KubeCert, KubeToken } from "../kube/connection";
 
 export function kubeApiUrl(endpoint: string): string {
   return `https://${endpoint}:${API_PORT}`;
@@ -26,7 +26,7 @@ export const API_TLS_SERVER_NAME = "kubernetes";
 export function makeKubeconfig(
   cluster: string,
   server: string,
-  identity: KubeCert | { ca: string; token: string },
+  identity: KubeCert | KubeToken,
   serverName?: string,
 ): string {
   const user = `${USER_PREFIX}${cluster}`;
@@ -91,6 +91,14 @@ const tokenClaims = z.object({
 function readTokenClaims(kubeconfig: string): z.infer<typeof tokenClaims> | undefined {
   const payload = fieldOf(kubeconfig, "token")?.split(".")[1] ?? "";
   return fromJson(tokenClaims, Buffer.from(payload, "base64url").toString());
+}
+
+/** Undefined if the kubeconfig has no token, or is for another CA. */
+export function kubeconfigToken(text: string, caFingerprint: string): KubeToken | undefined {
+  const ca = parseCertificate(fieldOf(text, "certificate-authority-data"));
+  const token = fieldOf(text, "token");
+  const isUsable = ca?.fingerprint256 === caFingerprint && token !== undefined;
+  return isUsable ? { ca: ca.toString(), token } : undefined;
 }
 
 /** The UID of the ServiceAccount that a kubeconfig logs in as. Undefined if it has no token. */

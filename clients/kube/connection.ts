@@ -24,8 +24,8 @@ import { SlowApiError } from "./noAnswer";
 export const API_CONNECT_SECONDS = 15;
 /** Longer than the minute after which the API server itself ends a request. */
 const REQUEST_SECONDS = 75;
-/** Requests for many nodes share these connections. */
-const SOCKETS = 8;
+/** Enough for the reads that one look at the cluster sends at once. Others wait for one. */
+const SOCKETS = 32;
 /** A read that has begun to deliver goes on past its deadline, until it is silent for this long. */
 const SILENCE_SECONDS = 30;
 
@@ -55,6 +55,14 @@ export interface KubeCert {
   expires: Date;
 }
 
+/** The login of the stack's kubeconfig. Secret. */
+export interface KubeToken {
+  ca: string;
+  token: string;
+}
+
+export type KubeLogin = Pick<KubeCert, "ca" | "cert" | "key"> | KubeToken;
+
 /** A controller, and how to reach its API. */
 export interface KubeApiEndpoint {
   name: string;
@@ -66,6 +74,8 @@ export interface KubeApiEndpoint {
 export class ApiConnection {
   /** WebSockets use it too, and so share its connections. */
   readonly agent: Agent;
+  /** Each request must have them. */
+  readonly headers: Readonly<Record<string, string>>;
   /** The parsed certificates and key, which all connections share. */
   private secureContext: SecureContext | undefined;
   /** When the certificate of the API expires. Undefined before the first connection. */
@@ -77,11 +87,12 @@ export class ApiConnection {
 
   constructor(
     readonly endpoint: KubeApiEndpoint,
-    identity: Pick<KubeCert, "ca" | "cert" | "key">,
+    private readonly login: KubeLogin,
     private readonly connectSeconds = API_CONNECT_SECONDS,
   ) {
     this.agent = new Agent({ keepAlive: true, maxSockets: SOCKETS });
-    setAgentConnector(this.agent, () => this.secure(identity));
+    setAgentConnector(this.agent, () => this.secure());
+    this.headers = "token" in login ? { authorization: `Bearer ${login.token}` } : {};
   }
 
   /**
@@ -102,7 +113,7 @@ export class ApiConnection {
 
   private async send(limits: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
     const { method, path, body } = request;
-    const headers = { ...request.headers, "accept-encoding": "gzip" };
+    const headers = { ...request.headers, ...this.headers, "accept-encoding": "gzip" };
     const { name, address: host } = this.endpoint;
     const deadline = Math.min(limits.deadline, Date.now() + REQUEST_SECONDS * 1000);
     const wait = new Wait(name, { deadline, signal: limits.signal });
@@ -128,7 +139,7 @@ export class ApiConnection {
   /**
    * Opens a TLS connection. It has its own time limit, because several requests may wait for it.
    */
-  private async secure(identity: Pick<KubeCert, "ca" | "cert" | "key">): Promise<TLSSocket> {
+  private async secure(): Promise<TLSSocket> {
     const { name, address, open } = this.endpoint;
     const never = { deadline: 0, signal: new AbortController().signal };
     const limits = within(never, this.connectSeconds);
@@ -139,8 +150,7 @@ export class ApiConnection {
       throw error;
     });
     this.isListening = true;
-    const { ca, cert, key } = identity;
-    this.secureContext ??= createSecureContext({ ca, cert, key });
+    this.secureContext ??= createSecureContext(this.login);
     const socket = connect({ socket: stream, host: address, secureContext: this.secureContext });
     const secured = new Promise<void>((resolve, reject) => {
       socket.once("secureConnect", () => resolve());

@@ -39,7 +39,7 @@ export async function openPortForward(
 }
 
 async function opened(
-  { endpoint, agent }: ApiConnection,
+  { endpoint, agent, headers }: ApiConnection,
   path: string,
   target: string,
   signal: AbortSignal,
@@ -47,7 +47,7 @@ async function opened(
   // Loaded only here, because most passes open no stream.
   const { default: Client } = await import("ws");
   const url = `wss://${endpoint.address}:${API_PORT}${path}`;
-  const socket = new Client(url, PROTOCOL, { agent, perMessageDeflate: false });
+  const socket = new Client(url, PROTOCOL, { agent, headers, perMessageDeflate: false });
   // Messages may arrive together with the answer, so the stream must listen from the beginning.
   const stream = new ForwardedStream(target, socket);
   signal.addEventListener("abort", () => {

@@ -30,6 +30,7 @@ import { parseStackExport } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
+import { beginLoginsForPush } from "./earlyLogins";
 import { makePreviewReport } from "./preview";
 import type { Reported } from "./preview";
 
@@ -70,13 +71,12 @@ export async function deploySite(
   deployment: Deployment,
 ): Promise<DeployOutcome> {
   const requireSameState = await watchIdleStack(deployment);
-  const { plan, exported } = await planBesideState(terminal, deployment);
+  const { plan, exported, recorded } = await planBesideState(terminal, deployment);
   refuseBlockedPlan(terminal, plan);
   if (plan.state === "failed") return showFailedPreview(terminal, plan);
 
   const consent = await deployment.getConsent(plan);
   if (consent === "declined") return { state: "declined" };
-  const recorded = exported === undefined ? undefined : parseStackExport(exported);
   if (consent === "needless" || isAlreadyRecorded(plan, exported)) {
     return { state: "deployed", plan, run: plan, before: "unchanged", recorded };
   }
@@ -98,15 +98,21 @@ async function watchIdleStack(deployment: Deployment): Promise<() => Promise<voi
 /** Makes the plan. Meanwhile, it reads the state, which shows whether the run can be left out. */
 async function planBesideState(
   terminal: Terminal,
-  { directory, stack, settings = {}, args, command }: Deployment,
-): Promise<{ plan: Reported; exported: string | undefined }> {
+  { directory, stack, settings = {}, args, command, isStep }: Deployment,
+): Promise<{ plan: Reported; exported?: string | undefined; recorded?: StackState | undefined }> {
   const target = { directory, stack, settings };
-  const [plan, exported] = await Promise.all([
-    makePreviewReport(terminal, target, args, ownCommand(command)),
+  const readState = async () => {
     // An option for Pulumi can ask for anything of its run, so that run is never left out.
-    args.length === 0 ? exportAfterSuccessfulUp(target) : undefined,
+    const exported = args.length === 0 ? await exportAfterSuccessfulUp(target) : undefined;
+    const recorded = exported === undefined ? undefined : parseStackExport(exported);
+    if (recorded !== undefined && isStep !== true) await beginLoginsForPush(target, recorded);
+    return { exported, recorded };
+  };
+  const [plan, state] = await Promise.all([
+    makePreviewReport(terminal, target, args, ownCommand(command)),
+    readState(),
   ]);
-  return { plan, exported };
+  return { plan, ...state };
 }
 
 export function showPlan(terminal: Terminal, { model, refusals }: Reported, hash = ""): void {

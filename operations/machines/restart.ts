@@ -11,7 +11,7 @@ import type { Baseline } from "../ending/baseline";
 import { endCommand } from "../ending/ending";
 import type { Ending } from "../ending/ending";
 import { watchState } from "../pulumi/stacks";
-import { printForeignCordons, clusterIdentityInState } from "../stack/cluster";
+import { printForeignCordons, bindRecordedCluster } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
@@ -117,8 +117,7 @@ function refuseDuringUp(stack: string, { isBeingUpdated }: StackState): void {
 
 /** Contexts whose progress and warnings go to the terminal, with the name of the VM. */
 function contextMaker(terminal: Terminal, stackHosts: StackHosts, state: StackState): ContextMaker {
-  const caFingerprint = state.config.cluster && clusterIdentityInState(state).caFingerprint;
-  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  bindRecordedCluster(stackHosts.pool, state);
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   return (urn) => {
     let shown = "";

@@ -1,14 +1,17 @@
 /** The cluster of a stack, for commands that do something to it. */
 import { vmHostName } from "../../base/clusterConfig";
+import type { ClusterClient } from "../../clients/k0s/access";
 import { DRAINED } from "../../clients/k0s/observed";
 import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import { isCordonedByOthers } from "../../provider/commands/drain";
+import type { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { resourceToken, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { withRevealedSecrets } from "./stack";
 import type { StackHosts } from "./stackHosts";
 import { withStackHosts } from "./state";
 import type { StackState } from "./state";
@@ -45,9 +48,7 @@ export function openStackCluster(
   state: StackState,
 ): StackCluster {
   const { urn, caFingerprint } = clusterIdentityInState(state);
-  // Ignores controllers with the data of another cluster. Their backup would replace an older one
-  // of this cluster.
-  if (caFingerprint !== undefined) stackHosts.pool.cluster().bind(caFingerprint);
+  bindRecordedCluster(stackHosts.pool, state);
   const context = {
     ...stackHosts.context(urn, (text) => terminal.note(text)),
     ...(terminal.step && { status: terminal.step }),
@@ -55,6 +56,18 @@ export function openStackCluster(
     workSeconds: WORK_SECONDS,
   };
   return { context, caFingerprint, state, hosts: stackHosts };
+}
+
+/**
+ * Makes the pool ignore controllers with the data of another cluster. Their backup would replace an
+ * older one of this cluster. Returns the cluster, unless the state has none.
+ */
+export function bindRecordedCluster(pool: HostPool, state: StackState): ClusterClient | undefined {
+  const [found] = selectResources(withRevealedSecrets(state.resources), "K0sCluster");
+  const { caFingerprint, kubeconfig } = found?.outputs ?? {};
+  if (caFingerprint === undefined || state.config.cluster === undefined) return undefined;
+  pool.cluster().bind(caFingerprint, kubeconfig);
+  return pool.cluster();
 }
 
 /**

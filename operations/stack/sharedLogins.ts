@@ -11,18 +11,35 @@ interface SharedLogins {
   /** Whether the current phase leaves its connections open. */
   isKeeping: boolean;
   kept?: HostPool | undefined;
+  ended: AbortSignal;
 }
 
 const ofCommand = new AsyncLocalStorage<SharedLogins>();
 
 /** Runs a command, and then closes the connections that no phase has taken over. */
 export async function withSharedLogins<T>(command: () => Promise<T>): Promise<T> {
-  const logins: SharedLogins = { isKeeping: false };
+  const end = new AbortController();
+  const logins: SharedLogins = { isKeeping: false, ended: end.signal };
   try {
     return await ofCommand.run(logins, command);
   } finally {
+    end.abort();
     logins.kept?.close();
   }
+}
+
+/**
+ * Begins logins for the next phase, unless the command shares none. Their errors are dropped,
+ * because that phase reports a machine that does not answer.
+ */
+export function beginLogins(
+  config: ProviderConfig,
+  logIn: (pool: HostPool, signal: AbortSignal) => Promise<unknown>[],
+): void {
+  const logins = ofCommand.getStore();
+  if (logins === undefined || logins.ended.aborted) return;
+  logins.kept ??= new HostPool(config);
+  void Promise.allSettled(logIn(logins.kept, logins.ended));
 }
 
 /** Runs a phase that leaves its connections to the next one. No machine may restart in between. */

@@ -149,21 +149,35 @@ export class StackObserver {
     };
   }
 
-  /** Reads the hosts as a refresh does: one connection and one probe for each. */
-  async observe(project = process.cwd()): Promise<StackObservations> {
+  /**
+   * Reads the hosts as a refresh does: one connection and one probe for each. `onMembers` gets the
+   * hosts and the members early, because they tell whether further reads of the API can work.
+   */
+  async observe(
+    project = process.cwd(),
+    onMembers?: (found: StackObservations) => void,
+  ): Promise<StackObservations> {
     this.pool.readsAllMembers = true;
     const hosts = await Promise.all(this.hostNames().map((host) => this.observeHost(host)));
-    return { hosts, resources: await this.observeResources(this.state.resources, project) };
+    const tell = (resources: ResourceStatus[]): void => onMembers?.({ hosts, resources });
+    return { hosts, resources: await this.observeResources(this.state.resources, project, tell) };
   }
 
-  observeResources(all: readonly StackResource[], project: string): Promise<ResourceStatus[]> {
-    return Promise.all(
-      all.map(async (one) => {
-        const status = await this.observeResource(one, project);
-        const warnings = this.warnings.get(one.urn) ?? [];
-        return { ...status, warnings, faults: warnings.filter((text) => this.faults.has(text)) };
-      }),
-    );
+  observeResources(
+    all: readonly StackResource[],
+    project: string,
+    onMembers?: (members: ResourceStatus[]) => void,
+  ): Promise<ResourceStatus[]> {
+    const reads = new Map(all.map((one) => [one, this.observeWithWarnings(one, project)]));
+    const ofMembers = [...reads].flatMap(([one, read]) => (isResource(one, "K0sNode") ? read : []));
+    void Promise.all(ofMembers).then(onMembers);
+    return Promise.all(reads.values());
+  }
+
+  private async observeWithWarnings(one: StackResource, project: string): Promise<ResourceStatus> {
+    const status = await this.observeResource(one, project);
+    const warnings = this.warnings.get(one.urn) ?? [];
+    return { ...status, warnings, faults: warnings.filter((text) => this.faults.has(text)) };
   }
 
   /** Undefined for a site without a cluster, like the results of the next methods. */
@@ -183,13 +197,13 @@ export class StackObserver {
     const context = this.findApi(found);
     if (context === undefined) return undefined;
     if (!context.isRead) return unreadApps(context);
-    return withStrayDirectories(context.value, await readAppsStatus(context.value, "all", now));
+    return withStrayDirectories(context.value, readAppsStatus(context.value, "all", now));
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */
   async observeRevisions(found: StackObservations): Promise<Reading<string[]> | undefined> {
-    const hasFlux = found.resources.some(({ resource }) =>
-      isResource(resource, "FluxHandOver", "FluxWatch"),
+    const hasFlux = this.state.resources.some((one) =>
+      isResource(one, "FluxHandOver", "FluxWatch"),
     );
     return hasFlux ? this.readFromApi(found, "the revisions of Flux", readRevisions) : undefined;
   }
@@ -211,7 +225,7 @@ export class StackObserver {
       asUnread({ part: "the apps and their PVCs", reason, skipped: "no API" });
     const ready = answeringMember(resources);
     if (ready !== undefined && !isApiStopped(this)) return asRead(this.context(ready.resource.urn));
-    if (resources.some(({ resource }) => isResource(resource, "K0sCluster"))) {
+    if (this.state.resources.some((one) => isResource(one, "K0sCluster"))) {
       return skip(
         isApiStopped(this) ? "the cluster is stopped" : "no member of the cluster is ready",
       );
@@ -343,13 +357,13 @@ async function readServices(objects: ObjectApi): Promise<ServiceObservations> {
   if (services.every(({ node }) => node !== undefined)) {
     return { services, pools: [], policies: [], hasBgp: false, hasMetalLb: false };
   }
-  return {
-    services,
-    pools: await listCiliumIpPools(objects),
-    policies: await listPolicies(objects),
-    hasBgp: await hasBgp(objects),
-    hasMetalLb: await hasMetalLb(objects),
-  };
+  const [pools, policies, usesBgp, usesMetalLb] = await Promise.all([
+    listCiliumIpPools(objects),
+    listPolicies(objects),
+    hasBgp(objects),
+    hasMetalLb(objects),
+  ]);
+  return { services, pools, policies, hasBgp: usesBgp, hasMetalLb: usesMetalLb };
 }
 
 async function readRevisions(objects: ObjectApi): Promise<string[]> {

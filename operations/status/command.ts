@@ -33,13 +33,12 @@ export async function statusCommand(terminal: Terminal, flags: StatusFlags): Pro
     const state = await readStackState(terminal, flags, "hosts and cluster");
     if (!flags.json) terminal.note(`Stack: ${parseUrn(state.prefix).stack}`);
     const isDone = await runInterruptibly(async (signal) => {
-      const found = await terminal.during("looking at the hosts", () =>
-        observeStack(state, flags, signal),
+      const observing = observeStack(state, flags, signal);
+      const [found, unfinished] = await terminal.during("looking at the hosts", () =>
+        Promise.all([observing, findUnfinishedWork(terminal, flags, state, observing)]),
       );
-      if (found === undefined) return true;
-      const unfinished = await findUnfinishedWork(terminal, flags, state, found);
       // Ctrl-C also ends the `pulumi` that reads the history.
-      if (signal.aborted) return true;
+      if (found === undefined || signal.aborted) return true;
       code = show(terminal, flags, { ...found, ...unfinished });
       if (flags.watch === undefined) return true;
       await pause(flags.watch * 1000, signal);

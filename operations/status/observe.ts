@@ -5,13 +5,16 @@ import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../observation/data";
 import { listHeldBackVms } from "../../observation/heldBackVms";
+import { isApiStopped } from "../../observation/stoppedCluster";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
+import { bindRecordedCluster } from "../stack/cluster";
 import { giteaClaimInState } from "../stack/giteaClaim";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
 import { assessHostLosses, withObservedBackups } from "../stack/hostLoss/losses";
 import { tryLoadSiteModel } from "../stack/site";
 import { withOpenHosts, StackHosts } from "../stack/stackHosts";
+import type { StackObservations } from "../stack/stackObserver";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import { findSharedClockOffset, tabulateStack, unreadHypervisors } from "./findings/observedStack";
@@ -38,20 +41,27 @@ async function readStack(
   state: StackState,
   flags: StackFlags,
 ): Promise<ObservedStack> {
-  const [found, returnedHosts, heldBackVms] = await Promise.all([
-    stackHosts.observe(flags.directory),
+  // The API need not wait for the probes of the hosts.
+  const cluster = bindRecordedCluster(stackHosts.pool, state);
+  if (!isApiStopped(stackHosts)) cluster?.tryToken(stackHosts.context(state.prefix));
+  let onMembers: (found: StackObservations) => void = () => undefined;
+  const membersRead = new Promise<StackObservations>((resolve) => (onMembers = resolve));
+  const observing = stackHosts.observe(flags.directory, onMembers);
+  const [early, returnedHosts, heldBackVms] = await Promise.all([
+    Promise.race([membersRead, observing]),
     stackHosts.observeReturnedHosts(),
     listHeldBackVms(stackHosts.context(state.prefix)),
   ]);
   const layout = buildClusterLayout(state.declared ?? []);
-  const silent = found.hosts
+  const silent = early.hosts
     .filter(({ reason, closed }) => reason !== "" && closed === undefined)
     .map(({ host }) => host);
-  const [live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
-    stackHosts.observeServices(found),
-    stackHosts.observeVolumes(found),
-    stackHosts.observeRevisions(found),
-    stackHosts.observeApps(found, Date.now() + (findSharedClockOffset(found.hosts) ?? 0)),
+  const [found, live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
+    observing,
+    stackHosts.observeServices(early),
+    stackHosts.observeVolumes(early),
+    stackHosts.observeRevisions(early),
+    stackHosts.observeApps(early, Date.now() + (findSharedClockOffset(early.hosts) ?? 0)),
     layout &&
       state.config.cluster &&
       observeClusterBackups(stackHosts.context(state.prefix), silent),

@@ -14,20 +14,20 @@ import { readSiteModel, siteFile } from "../stack/site";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import type { ObservedStack, UnfinishedWork, VmStatus } from "./findings/observedStack";
+import type { ObservedStack, UnfinishedWork } from "./findings/observedStack";
 import { describeUnappliedEdits } from "./findings/unapplied";
 
-/** For `status`. */
+/** For `status`. It reads the history and the site file while the hosts are still `observing`. */
 export async function findUnfinishedWork(
   terminal: Terminal,
   flags: StackFlags,
   state: StackState,
-  { vms }: Pick<ObservedStack, "vms">,
+  observing: Promise<Pick<ObservedStack, "vms"> | undefined>,
 ): Promise<Pick<ObservedStack, "unfinished" | "withoutSiteFile">> {
   const site = readStackSite(terminal, flags);
   const [ofRun, ofSite] = await Promise.all([
     takeReading(LAST_RUN, ofLastRun(flags, state)),
-    takeReading(SITE_FILE, ofSiteFile(site, state, knownRows(vms))),
+    takeReading(SITE_FILE, ofSiteFile(site, state, observing)),
   ]);
   return {
     unfinished: [withObject(LAST_RUN, ofRun), withObject(SITE_FILE, ofSite)],
@@ -86,12 +86,12 @@ async function readStackSite(terminal: Terminal, flags: StackFlags): Promise<Rea
 async function ofSiteFile(
   reading: Promise<ReadSite | undefined>,
   state: StackState,
-  vms: readonly VmStatus[],
+  observing: Promise<Pick<ObservedStack, "vms"> | undefined>,
 ): Promise<FaultAndRemedy[] | undefined> {
-  const site = await reading;
-  if (site === undefined) return undefined;
+  const [site, observed] = await Promise.all([reading, observing]);
+  if (site === undefined || observed === undefined) return undefined;
   const digests = [siteFileDigest(site.file), legacySiteFileDigest(site.file)];
-  const parts = describeUnappliedEdits(site.model, digests, state, vms);
+  const parts = describeUnappliedEdits(site.model, digests, state, knownRows(observed.vms));
   if (parts.length === 0) return [];
   const what = ["The stack differs from its site file.", ...parts].join("\n");
   const ifLost = state.resources.length === 0 ? `\n${LOST_STATE_REMEDY}` : "";

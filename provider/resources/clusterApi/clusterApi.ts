@@ -13,7 +13,7 @@ import { declaration } from "../../../contract/resources/clusterApi";
 import { API_PORT } from "../../../contract/names";
 import { requireCa } from "../../../clients/k0s/identity";
 import { ApiConnection } from "../../../clients/kube/connection";
-import type { KubeCert } from "../../../clients/kube/connection";
+import type { KubeLogin } from "../../../clients/kube/connection";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { SlowApiError, errorWithoutRemedy } from "../../../clients/kube/noAnswer";
 import {
@@ -58,9 +58,9 @@ async function look(context: Context, wanted: Inputs): Promise<void> {
   const { endpoint, caFingerprint, cluster } = wanted;
   // The identity is read from one controller after the other, and the first ones may be down.
   const reading = { ...context, ...within(context, ANSWER_SECONDS) };
-  const identity = await context.pool.cluster().identity(reading);
-  requireCa(cluster, identity, caFingerprint);
-  await context.pool.silences.run(`endpoint ${endpoint}`, () => ask(context, wanted, identity));
+  const login = await context.pool.cluster().login(reading);
+  requireCa(cluster, login, caFingerprint);
+  await context.pool.silences.run(`endpoint ${endpoint}`, () => ask(context, wanted, login));
 }
 
 function explainFailure(error: unknown, endpoint: string, isReached: boolean): FaultAndRemedy {
@@ -76,13 +76,17 @@ function explainFailure(error: unknown, endpoint: string, isReached: boolean): F
   return { what: `this machine cannot reach ${api}`, remedy };
 }
 
-async function ask(context: Context, { cluster, endpoint }: Inputs, cert: KubeCert): Promise<void> {
+async function ask(
+  context: Context,
+  { cluster, endpoint }: Inputs,
+  login: KubeLogin,
+): Promise<void> {
   let isReached = false;
   const open = (_limits: Limits, port: number) =>
     Promise.resolve(
       connect({ host: endpoint, port, signal: context.signal }, () => (isReached = true)),
     );
-  const connection = new ApiConnection({ name: cluster, address: endpoint, open }, cert);
+  const connection = new ApiConnection({ name: cluster, address: endpoint, open }, login);
   const isPatient = (): boolean => isReached && context.pool.silences.onlyReads();
   try {
     await waitThroughApiPause(context, isPatient, () => requireApiReady(connection, context));

@@ -20,7 +20,7 @@ import { awaitGates } from "../../../clients/readiness/gate";
 import { whyWorkloadNotReady, workloadGate } from "../../../clients/readiness/workloads";
 import { dryRunObjects } from "../../../clients/helm/dryRun";
 import { hasObjectsToRestore } from "../../../clients/helm/inventory";
-import type { ReleaseDamage } from "../../../clients/helm/inventory";
+import type { ObjectDrift, ReleaseDamage } from "../../../clients/helm/inventory";
 import { toManifest, parseOutlines } from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
 import { isOurs, stackOwnerLabels } from "../../../clients/helm/ownership";
@@ -77,16 +77,22 @@ async function look(
   // Checks that this is the right cluster. Otherwise, Flux of another cluster would apply the tree
   // of this site.
   if (found.owner === "flux") {
-    const identity = await cluster.identity(call);
-    requireCa(`Flux runs in ${cluster.config.name}`, identity, wanted.caFingerprint);
+    requireCa(
+      `Flux runs in ${cluster.config.name}`,
+      await cluster.login(call),
+      wanted.caFingerprint,
+    );
   }
-  if (found.status === "ready") {
-    const unguarded = await listUnguarded(cluster.objects(limits), wanted.namespace);
-    if (unguarded.length > 0) found.status = "unguarded";
-  }
-  if (recorded === undefined) return found;
-  const outline = (await outlines(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
-  const findings = await findFluxDamage(call, found, outline);
+  const findDamage = async (): Promise<ObjectDrift> => {
+    const outline = (await outlines(wanted)) ?? (instance === undefined ? essentialsOf(all) : []);
+    return findFluxDamage(call, found, outline);
+  };
+  const [unguarded, findings] = await Promise.all([
+    found.status === "ready" ? listUnguarded(cluster.objects(limits), wanted.namespace) : [],
+    recorded && findDamage(),
+  ]);
+  if (unguarded.length > 0) found.status = "unguarded";
+  if (findings === undefined) return found;
   const state = needsUp(found, findings) ? { ...found, status: "incomplete" } : found;
   if (isRefresh) {
     warnOfAddOnDamage(context, "Flux", findings, fluxDamageRemedy(state));

@@ -47,7 +47,8 @@ export async function observeCluster(
   recorded: State | undefined,
   before?: Inputs,
 ): Promise<State | undefined> {
-  if (recorded !== undefined) context.pool.cluster().bind(recorded.caFingerprint);
+  if (recorded !== undefined)
+    context.pool.cluster().bind(recorded.caFingerprint, recorded.kubeconfig);
   const [view, suspects] = await Promise.all([
     viewOf(context, wanted, recorded),
     recorded && !context.pool.isChanging ? readMembersLowOnDisk(context, wanted) : [],
@@ -131,6 +132,9 @@ async function wholeView(
   const call = { ...context, ...within(context, ANSWER_SECONDS) };
   try {
     const cluster = context.pool.cluster();
+    // The identity usually comes from the first controller, so its probe need not wait for that.
+    const [usual] = context.pool.isChanging ? [] : controllersOf(wanted);
+    if (usual !== undefined) readK0sMember(context, ...usual).catch(() => undefined);
     const name = await cluster.controllerName(call);
     const member = wanted.members[name];
     if (member === undefined) return undefined;

@@ -31,6 +31,7 @@ import {
 } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
+import { countTraffic } from "../traffic";
 import { withRestic } from "./bucket";
 import { SQLITE, checkLastBackup, checkRunning, countTransfers } from "./ledgers";
 import { expectPodRunsLoadedImage } from "./loadedImage";
@@ -270,6 +271,25 @@ test("status shows a healthy site", async () => {
     expectScreen("docs/status.md", "healthy", await resultOf("status"));
     return true;
   });
+});
+
+test("status and up keep to their numbers of logins and requests", async () => {
+  const status = await countTraffic("status");
+  const unchanged = await countTraffic("up", "--yes");
+  const setting = { name: "setting", namespace: "default" };
+  site.addApp(
+    "setting",
+    JSON.stringify({ apiVersion: "v1", kind: "ConfigMap", metadata: setting }),
+  );
+  const push = await countTraffic("up", "--yes");
+  // Each of two hosts and three members once, for the command and for each pass of Pulumi.
+  expect(status.logins).toBe(5);
+  expect(unchanged.logins).toBeLessThanOrEqual(5);
+  expect(push.logins).toBeLessThanOrEqual(status.logins + 2 * unchanged.logins);
+  expect(status.requests).toBeLessThan(110);
+  expect(unchanged.requests).toBeLessThan(120);
+  // The wait for Flux polls, so a busy machine needs more.
+  expect(push.requests).toBeLessThan(450);
 });
 
 soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {

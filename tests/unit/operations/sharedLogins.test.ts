@@ -1,6 +1,14 @@
 /** Which phases of a command share their connections, and that all of them are closed. */
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { localConfigSchema } from "../../../base/configSchema";
 import { FactsCache } from "../../../clients/host/facts/cache";
+import { MachineClient } from "../../../clients/host/host";
+import { ClusterClient } from "../../../clients/k0s/access";
+import { beginLoginsForPush } from "../../../operations/deploy/earlyLogins";
+import { resourceToken } from "../../../operations/pulumi/resources";
 import { keepLoginsOf, withSharedLogins } from "../../../operations/stack/sharedLogins";
 import { withOpenHosts } from "../../../operations/stack/stackHosts";
 import { HostPool } from "../../../provider/lifecycle/pool";
@@ -50,4 +58,57 @@ test("a command that fails, or shares nothing, leaves no connection open", async
   await expect(failing).rejects.toThrow("the run has failed");
   await keepLoginsOf(phase);
   expect(close).toHaveBeenCalledTimes(2);
+});
+
+describe("beside the preview", () => {
+  let directory: string;
+  const git = (...args: string[]) =>
+    execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@example.org", ...args], {
+      cwd: directory,
+      encoding: "utf8",
+    }).trim();
+
+  beforeEach(() => {
+    directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-logins-"));
+    git("init", "--quiet");
+    git("commit", "--quiet", "--allow-empty", "--message=Begin");
+  });
+  afterEach(() => rmSync(directory, { recursive: true }));
+
+  /** The machines to which a command begins to log in, if this content was pushed last. */
+  async function listEarlyLogins(content: string): Promise<string[]> {
+    const read = jest.spyOn(MachineClient.prototype, "read").mockRejectedValue(new Error("off"));
+    jest.spyOn(ClusterClient.prototype, "observe").mockRejectedValue(new Error("off"));
+    const config = localConfigSchema.parse({
+      hosts: { hv1: { address: "198.18.0.11", user: "root", hostKey: HOST_KEY } },
+      cluster: {
+        name: "production",
+        members: { kc1: { host: "hv1", address: "198.18.0.21", role: "controller" } },
+        drain: {},
+      },
+    });
+    const prefix = "urn:pulumi:production::site::";
+    const type = resourceToken("GitSeed");
+    const push = {
+      urn: `${prefix}${type}::push`,
+      type,
+      inputs: { directory, content },
+      outputs: {},
+    };
+    const state = { config, prefix, resources: [push] };
+    await withSharedLogins(async () => {
+      await beginLoginsForPush({ directory, stack: "production" }, state);
+      await phase();
+    });
+    return read.mock.contexts.map(({ name }) => name);
+  }
+
+  test("a new commit begins the logins, and their failure is left to the later phases", async () => {
+    expect(await listEarlyLogins("0".repeat(40))).toEqual(["hv1"]);
+    expect(close).toHaveBeenCalledTimes(2);
+  });
+
+  test("a commit without new content costs no login", async () => {
+    expect(await listEarlyLogins(git("rev-parse", "HEAD^{tree}"))).toEqual([]);
+  });
 });

@@ -224,6 +224,7 @@ export class ClusterStandIn implements MemberAccess {
   ) {}
 
   identity = () => Promise.resolve(identity);
+  login = this.identity;
   observe = () => Promise.resolve(this.observed);
   observeAgain = () => Promise.resolve(this.observed);
   members = () => Promise.resolve(this.healthy);

@@ -52,18 +52,19 @@ export interface ApiServer {
   stop: () => Promise<void>;
 }
 
-/** `certificate`: a file of tests/fixtures/api. */
+/** `certificate`: a file of tests/fixtures/api. `token` also logs in, as the user `token`. */
 export async function startApiServer(
   name: string,
   address: string,
   certificate = "server",
+  token?: string,
 ): Promise<ApiServer> {
   const server = createServer({
     cert: fixture(`${certificate}.crt`),
     key: fixture(`${certificate}.key`),
     ca: identity.ca,
     requestCert: true,
-    rejectUnauthorized: true,
+    rejectUnauthorized: token === undefined,
   });
   const api: ApiServer = {
     address,
@@ -87,7 +88,12 @@ export async function startApiServer(
       return;
     }
     const { socket } = incoming;
-    const user = socket instanceof TLSSocket ? String(socket.getPeerCertificate().subject.CN) : "";
+    const hasCertificate = socket instanceof TLSSocket && socket.authorized;
+    if (!hasCertificate && incoming.headers.authorization !== `Bearer ${token}`) {
+      response.writeHead(401).end(JSON.stringify({ reason: "Unauthorized" }));
+      return;
+    }
+    const user = hasCertificate ? String(socket.getPeerCertificate().subject.CN) : "token";
     const chunks: Buffer[] = [];
     incoming.on("data", (chunk: Buffer) => chunks.push(chunk));
     incoming.on("end", () => {

@@ -10,6 +10,7 @@ import { identity } from "./apiServer";
 export class FakeApi {
   readonly config = { name: "production" };
   readonly identity = () => Promise.resolve(identity);
+  readonly login = this.identity;
   readonly objects_ = new Map<string, object>();
   pulls: ImagePull[] = [];
   readonly imagePulls = () => Promise.resolve(this.pulls);

@@ -215,7 +215,7 @@ describe("the faults of the stack", () => {
     pulumiPreviews([step("MicroVm", "kw1", { op: "same" }), END]);
     await sendDataSurvey(context, "Hypervisor", { host: "h" });
     const { out } = await run("up");
-    expect(out).toMatch(/Not read: Hypervisor h\n +I\/O error/);
+    expect(out).toMatch(/Not read: h\n +I\/O error/);
     expect(out).not.toContain("deployed");
   });
 

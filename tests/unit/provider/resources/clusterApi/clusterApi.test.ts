@@ -31,7 +31,7 @@ const READY = { status: "ready" };
 
 let said: string[];
 let api: ApiServer;
-const access = { identity: () => Promise.resolve(identity) };
+const access = { login: () => Promise.resolve(identity) };
 const context = (workSeconds = 5) => ({ ...contextWith(access, said), workSeconds });
 
 beforeEach(async () => {
@@ -102,8 +102,8 @@ test("a preview does not warn of the endpoint that its up creates", async () => 
 });
 
 test("controllers that drop packets are like an API without a route", async () => {
-  const identity = () => Promise.reject(new ProviderError("deadline", "production: timed out"));
-  const silent = contextWith({ identity }, said);
+  const login = () => Promise.reject(new ProviderError("deadline", "production: timed out"));
+  const silent = contextWith({ login }, said);
   expect(await clusterApiResource.observe(silent, wanted, READY)).toEqual({
     status: "unreachable",
   });

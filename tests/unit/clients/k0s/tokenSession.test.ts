@@ -1,0 +1,79 @@
+/** A process that only reads does not wait for a login to a controller before it asks the API. */
+import { X509Certificate } from "node:crypto";
+import { NoAnswerCache } from "../../../../base/silences";
+import { ClusterClient } from "../../../../clients/k0s/access";
+import { ADMIN_GRANT } from "../../../../clients/k0s/adminAccount";
+import { makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
+import { clusterConfigSchema } from "../../../../contract/resources/config";
+import { CA as OTHER_CA } from "../../../scripts/fakeK0s";
+import { EMPTY, GuestStandIn } from "../../provider/clusterStandIns";
+import { contextOf } from "../../provider/context";
+import { identity, startApiServer } from "../kube/apiServer";
+import type { ApiServer } from "../kube/apiServer";
+
+const ADDRESS = "198.18.0.21";
+const PATH = "/api/v1/namespaces/default";
+const FINGERPRINT = new X509Certificate(identity.ca).fingerprint256;
+const config = clusterConfigSchema.parse({
+  name: "production",
+  members: { kc1: { host: "hv1", address: ADDRESS, role: "controller" } },
+  drain: {},
+});
+
+let server: ApiServer;
+let access: ClusterClient;
+let isChanging: boolean;
+let grant: object;
+let endLogin: () => void;
+
+beforeEach(async () => {
+  server = await startApiServer("kc1", ADDRESS, "server", "valid");
+  server.answer = () => [200, { metadata: {}, ...grant }];
+  [isChanging, grant] = [false, ADMIN_GRANT];
+  const login = new Promise<void>((resolve) => (endLogin = resolve));
+  const guest = new GuestStandIn("kc1", { ...EMPTY, hasData: true });
+  guest.readIdentity = () => login.then(() => ({ hasData: true, identity }));
+  const hosts = { guest: () => guest, stream: open, closed: () => undefined };
+  access = new ClusterClient(hosts, config, new NoAnswerCache(() => !isChanging));
+});
+afterEach(async () => {
+  endLogin();
+  access.close();
+  await server.stop();
+});
+
+const open = () => server.endpoint.open(contextOf("urn"), 6443);
+const bind = (token: string, ca = identity.ca) =>
+  access.bind(FINGERPRINT, makeKubeconfig("production", "https://api", { ca, token }));
+const read = () => access.objects(contextOf("urn")).get(PATH);
+const readers = () => server.requests.filter(({ path }) => path === PATH).map(({ user }) => user);
+
+test("reads with the token while the login lasts, also if a read began before it was known", async () => {
+  const early = read();
+  bind("valid");
+  await Promise.all([early, read()]);
+  await read();
+  expect(readers()).toEqual(["token", "token", "token"]);
+  expect(server.requests).toHaveLength(4);
+});
+
+test("uses the identity from the first change on", async () => {
+  bind("valid");
+  await read();
+  isChanging = true;
+  endLogin();
+  await read();
+  expect(readers()).toEqual(["token", expect.not.stringContaining("token")]);
+});
+
+test.each([
+  ["is revoked", "revoked", identity.ca, ADMIN_GRANT],
+  ["is for another CA", "valid", OTHER_CA, ADMIN_GRANT],
+  ["has another role", "valid", identity.ca, { ...ADMIN_GRANT, roleRef: { name: "view" } }],
+])("uses the identity if the kubeconfig %s", async (_name, token, ca, binding) => {
+  grant = binding;
+  bind(token, ca);
+  endLogin();
+  for (let count = 0; count < 5; count++) await read();
+  expect(readers()).toEqual(Array(5).fill(expect.not.stringContaining("token")));
+});
