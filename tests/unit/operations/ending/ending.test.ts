@@ -110,6 +110,14 @@ describe("an app that was not ready", () => {
     expect((await site.around(comeBack, { planned })).last).toMatch(/^GREEN/);
   });
 
+  test("is not named again if a fault of Flux has it", async () => {
+    const faults = [{ urn: "", text: "Flux needs attention: Deployment shop/web has failed" }];
+    const run = { faults, surveys: [{}], redact: (all: object[]) => all, isShown: () => false };
+    const planned = { changed: [] };
+    const { text } = await site.around(nothing, { before: "unchanged", run, planned });
+    expect(text.match(/shop\/web/g)).toHaveLength(1);
+  });
+
   test("fails a recovery", async () => {
     expect((await site.around(nothing, { planned: { requiresHealthySite: true } })).code).toBe(5);
   });
