@@ -60,6 +60,6 @@ test("a run shows the warnings of its plan, which is not printed", async () => {
   const urn = urnOf("microvm:index:GitSeed", "tree");
   const text = "the Secret shop/key is not encrypted";
   await run({ model: { warnings: [{ resource: urnLabel(urn), text }] } });
-  const [, , shown] = jest.mocked(followProgress).mock.lastCall;
-  expect(shown.isKnown({ urn, text, severity: "warning" })).toBe(false);
+  const shown = jest.mocked(followProgress).mock.lastCall?.[2];
+  expect(shown?.isKnown?.({ urn, text, severity: "warning" })).toBe(false);
 });
