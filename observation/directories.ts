@@ -13,8 +13,8 @@ import { ownCommand } from "../contract/commands";
 import { isWorker } from "../contract/names";
 import { list } from "../contract/plural";
 import type { ReadContext } from "./connections";
-import { askMember } from "./guests";
 import { readRecoveryRecord } from "./recoveryRecord";
+import { askMember } from "./workerDisks";
 
 export interface DiskSearch {
   directories: VolumeDirectory[];

@@ -1,11 +1,8 @@
 /** Reads the guest of a member, through the hypervisor that has it now. */
 import { hasReason } from "../base/errors";
 import { within } from "../base/wait";
-import type { GuestFacts } from "../clients/host/facts/guestFacts";
 import { isVmDown } from "../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../clients/host/guest";
-import type { MachineClient } from "../clients/host/host";
-import type { Call } from "../clients/host/operation";
 import { hostOfMember } from "../clients/host/vmPlace";
 import { K0sGuest } from "../clients/k0s/k0sGuest";
 import type { K0sFacts } from "../clients/k0s/k0sGuest";
@@ -60,13 +57,13 @@ export function guestOf(context: ReadContext, { name, host, address }: GuestLoca
 
 /**
  * Reads a guest through its hypervisor. Throws if the hypervisor does not answer. `isAnew`: probe
- * both machines again.
+ * both machines again. `onRunning` is called before the guest's probe.
  */
 export async function contactGuest(
   context: ReadContext,
   { name, host, address }: GuestLocation,
   isAnew = false,
-  onRunning?: (guest: MachineClient<GuestFacts>) => void,
+  onRunning?: () => void,
 ): Promise<GuestContactResult> {
   const closed = context.pool.closed(host);
   if (closed !== undefined) {
@@ -78,7 +75,7 @@ export async function contactGuest(
   if (vm === undefined) return absentGuest("no VM");
   if (isVmDown(vm)) return absentGuest("stopped");
   const guest = context.pool.guest(host, { name, address });
-  onRunning?.(guest);
+  onRunning?.();
   const call = within(context, context.pool.isChanging ? ANSWER_SECONDS : PREVIEW_SECONDS);
   try {
     const { k0s, system } = await context.pool.silences.run(`guest ${name}@${address}`, () =>
@@ -91,24 +88,6 @@ export async function contactGuest(
     if (context.signal.aborted || hasReason(error, "newer-release")) throw error;
     return absentGuest("silent", error);
   }
-}
-
-/** Reads a member beside its probe. `answer` is absent if the probe has not found k0s. */
-export async function askMember<T>(
-  context: ReadContext,
-  member: GuestLocation,
-  ask: (guest: MachineClient<GuestFacts>, call: Call) => Promise<T>,
-): Promise<{ contact: GuestContactResult; answer?: Promise<T> | undefined }> {
-  const needless = new AbortController();
-  const call = { ...context, signal: AbortSignal.any([context.signal, needless.signal]) };
-  let answer: Promise<T> | undefined;
-  const contact = await contactGuest(context, member, false, (guest) => {
-    answer = ask(guest, call);
-    answer.catch(() => undefined);
-  });
-  if (contact.k0s !== undefined) return { contact, answer };
-  needless.abort();
-  return { contact };
 }
 
 export function absentGuest(

@@ -2,11 +2,15 @@
 import { takeReading } from "../base/reading";
 import { within } from "../base/wait";
 import type { WorkerDisks } from "../clients/apps/localData";
+import type { GuestFacts } from "../clients/host/facts/guestFacts";
+import type { MachineClient } from "../clients/host/host";
+import type { Call } from "../clients/host/operation";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { findGuestPaths } from "../clients/host/reads";
 import { listPersistentVolumes } from "../clients/kube/volumes";
 import type { ReadContext } from "./connections";
-import { askMember } from "./guests";
+import { contactGuest } from "./guests";
+import type { GuestContactResult, GuestLocation } from "./guests";
 
 /** For `locateClaims` and `observeLocalData`. A guest that does not answer is no error. */
 export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"]): WorkerDisks {
@@ -32,4 +36,22 @@ export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"
       }
     },
   };
+}
+
+/** Reads a member beside its probe. `answer` is absent if the probe has not found k0s. */
+export async function askMember<T>(
+  context: ReadContext,
+  { name, host, address }: GuestLocation,
+  ask: (guest: MachineClient<GuestFacts>, call: Call) => Promise<T>,
+): Promise<{ contact: GuestContactResult; answer?: Promise<T> }> {
+  const needless = new AbortController();
+  const call = { ...context, signal: AbortSignal.any([context.signal, needless.signal]) };
+  let answer: Promise<T> | undefined;
+  const askOnce = (): Promise<T> =>
+    (answer ??= ask(context.pool.guest(host, { name, address }), call));
+  const begin = (): void => void askOnce().catch(() => undefined);
+  const contact = await contactGuest(context, { name, host, address }, false, begin);
+  if (contact.k0s !== undefined) return { contact, answer: askOnce() };
+  needless.abort();
+  return { contact };
 }

@@ -30,6 +30,7 @@ import type { KubeCert, KubeLogin, KubeToken } from "../kube/connection";
 import { KubeClient } from "../kube/client";
 import type { KubeApi } from "../kube/client";
 import { KubeApiFailover } from "../kube/controllers";
+import { ApiFailure } from "../kube/failure";
 import { ImagePullWatcher } from "../kube/imagePulls";
 import type { ImagePull } from "../kube/imagePulls";
 import { listEtcdMembers, listNodes } from "../kube/lists";
@@ -67,7 +68,9 @@ export class ClusterClient {
   private readonly opened: SharedTask<Opened & FoundApiIdentity>;
   private token: KubeToken | undefined;
   /** The connections with that token, from the first attempt on. */
-  private byToken: (Opened & { isAccepted?: true }) | undefined;
+  private byToken: Opened | undefined;
+  private tokenState: "unchecked" | "accepted" | "given up" = "unchecked";
+  private readonly closing = new AbortController();
   /** The calls that wait for a session, and would take that of the token. */
   private readonly waiting = new Set<(session: Opened) => void>();
   private readonly seen: SharedTask<K0sState>;
@@ -85,7 +88,11 @@ export class ClusterClient {
     this.opened = new SharedTask(name, LOOK_MS, (wait) =>
       silences.run("identity", () => this.open(callFromWait(wait))),
     );
-    this.seen = new SharedTask(name, LOOK_MS, (wait) => this.look(callFromWait(wait)));
+    this.seen = new SharedTask(name, LOOK_MS, (wait) => {
+      this.lookedAt = Date.now();
+      const call = callFromWait(wait);
+      return this.inSession(call, (session) => this.look(call, session));
+    });
     this.pulls = new ImagePullWatcher(name, (limits) => this.objects(limits));
   }
 
@@ -105,7 +112,8 @@ export class ClusterClient {
     const session = (this.byToken = this.connect(this.token, this.controllers()[0]?.[0]));
     const check = async ([first]: ApiConnection[]): Promise<void> => {
       if (first === undefined || !(await acceptsAdminToken(first, call))) return;
-      this.byToken = { ...session, isAccepted: true };
+      if (this.tokenState === "given up") return;
+      this.tokenState = "accepted";
       for (const resolve of this.waiting) resolve(session);
     };
     check(session.connections).catch(() => undefined);
@@ -128,16 +136,15 @@ export class ClusterClient {
 
   /** A client with the limits of this call. */
   async api(call: Limits): Promise<KubeApi> {
-    const { controllers } = await this.session(call);
+    const { controllers } = await this.sessionByIdentity(call);
     return new KubeClient(controllers, call, () => this.forget());
   }
 
   /**
    * Sends a request for objects that KubeApi does not support. Throws the same errors as KubeApi.
    */
-  async request(call: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
-    const { controllers } = await this.session(call);
-    return controllers.request(call, request);
+  request(call: Limits, request: KubeApiRequest): Promise<HttpAnswer> {
+    return this.inSession(call, ({ controllers }) => controllers.request(call, request));
   }
 
   /** The metrics of each API server that answers. */
@@ -210,6 +217,7 @@ export class ClusterClient {
   }
 
   close(): void {
+    this.closing.abort();
     this.byToken?.controllers.close();
     void this.opened.peek()?.then(
       ({ controllers }) => controllers.close(),
@@ -217,10 +225,23 @@ export class ClusterClient {
     );
   }
 
+  /** Repeats the work with the identity if the token has been revoked since its check. */
+  private async inSession<T>(call: Limits, work: (session: Opened) => Promise<T>): Promise<T> {
+    const session = await this.session(call);
+    try {
+      return await work(session);
+    } catch (error) {
+      const isRejected = error instanceof ApiFailure && [401, 403].includes(error.code);
+      if (!isRejected || session !== this.byToken) throw error;
+      this.tokenState = "given up";
+      return work(await this.sessionByIdentity(call));
+    }
+  }
+
   /** Each error comes from the session by the identity, which does not wait for the other one. */
   private async session(call: Limits): Promise<Opened> {
     if (!this.silences.onlyReads()) return this.sessionByIdentity(call);
-    if (this.byToken?.isAccepted === true) return this.byToken;
+    if (this.byToken !== undefined && this.tokenState === "accepted") return this.byToken;
     this.tryToken(call);
     return new Promise((resolve, reject) => {
       this.waiting.add(resolve);
@@ -246,7 +267,15 @@ export class ClusterClient {
 
   private async open(call: Call): Promise<Opened & FoundApiIdentity> {
     const guests = this.controllers().map(([name, member]) => this.guest(name, member));
-    const found = await findApiIdentity(call, this.known(), guests);
+    // After a read with the token, nobody may wait for this any more.
+    const signal = AbortSignal.any([call.signal, this.closing.signal]);
+    const found = await findApiIdentity({ ...call, signal }, this.known(), guests).catch(
+      (error: unknown) => {
+        // Each change needs the identity, so a preview must not do without it.
+        if (!signal.aborted) this.tokenState = "given up";
+        throw error;
+      },
+    );
     const { ca, cert, key } = found.identity;
     return { ...found, ...this.connect({ ca, cert, key }, found.controllerName) };
   }
@@ -268,9 +297,7 @@ export class ClusterClient {
   }
 
   /** Lists the nodes and etcd members, and asks each controller whether its API is ready. */
-  private async look(call: Call): Promise<K0sState> {
-    this.lookedAt = Date.now();
-    const { login, controllers, connections } = await this.session(call);
+  private async look(call: Call, { login, controllers, connections }: Opened): Promise<K0sState> {
     const [nodes, etcd, answering] = await Promise.all([
       listNodes(controllers, call),
       listEtcdMembers(controllers, call),

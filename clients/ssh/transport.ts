@@ -2,7 +2,7 @@
 import type { Duplex } from "node:stream";
 import { TaskLimiter } from "../../base/limit";
 import { SharedTask } from "../../base/shared";
-import { retry } from "../../base/wait";
+import { cancelledError, retry } from "../../base/wait";
 import type { Wait } from "../../base/wait";
 import type { Client } from "./client";
 import { openSshTunnel } from "./connection";
@@ -83,6 +83,7 @@ export class SshTransport {
   }
 
   private async connect(wait: Wait): Promise<Client> {
+    if (this.closed) throw cancelledError(this.name);
     const client = await this.open(wait);
     this.client = client;
     void client.closed.then(() => {

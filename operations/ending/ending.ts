@@ -130,6 +130,10 @@ function printEnding(
       ? [verdict, ...details, ...access]
       : [...details, ...access, ...listed, verdict];
   terminal.print(lines.join("\n"));
-  const failing = planned?.requiresHealthySite ? all.filter((one) => !isLeftover(one)) : own;
+  const failing = planned?.requiresHealthySite ? all.filter(spoilsRecovery) : own;
   return failing.length > 0 ? EXIT.findings : EXIT.done;
 }
+
+/** A host that needs a reboot, or a VM that awaits its restart, has nothing to do with the data. */
+const spoilsRecovery = (one: StackFinding): boolean =>
+  !isLeftover(one) && (one.severity !== "warning" || !["host", "drift"].includes(one.topic));

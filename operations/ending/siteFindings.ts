@@ -29,9 +29,11 @@ export async function observeSiteFindings(site: OpenSite): Promise<StackFinding[
 
 /**
  * The findings from a preview after which nothing has changed. Undefined if it has not surveyed
- * each host and the cluster, as with --refresh=false or --target.
+ * each host and the cluster, as with --refresh=false or --target, or if a forgotten host may be
+ * back.
  */
 export function judgePreview(site: OpenSite, seen: RunObservations): StackFinding[] | undefined {
+  if (Object.values(site.state.config.hosts).some(({ forget }) => forget)) return undefined;
   const hosts = selectResources(site.state.resources, "Hypervisor").filter(
     ({ inputs: { host = "" } }) => site.hosts.pool.closed(host) === undefined,
   );

@@ -7,7 +7,7 @@ import { errorText } from "../../contract/errors";
 import { isCordonedByOthers } from "../../provider/commands/drain";
 import type { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
-import { resourceToken, selectResources } from "../pulumi/resources";
+import { isResource, resourceToken, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
@@ -63,7 +63,8 @@ export function openStackCluster(
  * older one of this cluster. Returns the cluster, unless the state has none.
  */
 export function bindRecordedCluster(pool: HostPool, state: StackState): ClusterClient | undefined {
-  const [found] = selectResources(withRevealedSecrets(state.resources), "K0sCluster");
+  const clusters = state.resources.filter((one) => isResource(one, "K0sCluster"));
+  const [found] = selectResources(withRevealedSecrets(clusters), "K0sCluster");
   const { caFingerprint, kubeconfig } = found?.outputs ?? {};
   if (caFingerprint === undefined || state.config.cluster === undefined) return undefined;
   pool.cluster().bind(caFingerprint, kubeconfig);

@@ -27,7 +27,10 @@ export function findLeftovers(stack: ObservedStack): StackFinding[] {
 export function findAbandonedDisks({ orphans }: ObservedStack): StackFinding[] {
   const images = orphans.filter(({ isAbandoned }) => isAbandoned);
   if (images.length === 0) return [];
-  const what = ["A recovery has set these disks aside:", ...foldRows(images.map(orphanRow))];
+  const what = [
+    "A recovery has set these disks aside. They may have the only copy of their last writes:",
+    ...foldRows(images.map(orphanRow)),
+  ];
   // No command erases a disk that the screen does not show.
   const shown = selectShown(images);
   const purges = [...new Set(shown.map(({ host }) => host))].map((host) => {
@@ -35,8 +38,8 @@ export function findAbandonedDisks({ orphans }: ObservedStack): StackFinding[] {
     return `  ${purgeOrphansCommand(host, there)}`;
   });
   const advice =
-    `They may have the only copy of their last writes: ${DOCS}/returned-host.md\n` +
-    "First get the files that you need. Then erase the disks for good:";
+    `First get the files that you need: ${DOCS}/returned-host.md\n` +
+    "Then erase the disks for good:";
   return [asWarning("leftover", "abandoned disks", what.join("\n"), advice, ...purges)];
 }
 

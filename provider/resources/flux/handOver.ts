@@ -92,6 +92,7 @@ function refuseUnbuildable(
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const cluster = context.pool.cluster();
   const limit = new PodWaitLimit(context, cluster, context.workSeconds);
+  refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
   await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
@@ -105,10 +106,10 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     // The children get the remaining time of the same limit.
     awaitFluxChildren(context, limit, `Kustomization ${wanted.namespace}/${wanted.kustomization}`),
   ]);
+  // The commit may have added CRDs of Flux.
+  await guardFromPruning(fluxKubeApi(context), wanted.namespace);
   const [{ writers }] = await Promise.all([
     observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
-    // The commit may have added CRDs of Flux.
-    guardFromPruning(fluxKubeApi(context), wanted.namespace),
     reportFluxAfterUp(context),
   ]);
   const state = reached(context, wanted, objects);
@@ -230,8 +231,6 @@ export const fluxHandOverResource: ResourceDefinition<Inputs, State> = {
   async converge(context, wanted, _observed, recorded, before) {
     const isOptional = recorded?.status === "ready" && onlyStarts(wanted, before);
     if (isOptional && (await mayRest(context, wanted))) return recorded;
-    // `refuse` has let a start pass.
-    if (onlyStarts(wanted, before)) refuseSuspended(wanted, await look(context, wanted));
     return withFluxApiErrors(context, () => handOver(context, wanted));
   },
 

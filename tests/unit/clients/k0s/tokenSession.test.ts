@@ -25,13 +25,14 @@ let access: ClusterClient;
 let isChanging: boolean;
 let grant: object;
 let endLogin: () => void;
+let guest: GuestStandIn;
 
 beforeEach(async () => {
   server = await startApiServer("kc1", ADDRESS, "server", "valid");
   server.answer = () => [200, { metadata: {}, ...grant }];
   [isChanging, grant] = [false, ADMIN_GRANT];
   const login = new Promise<void>((resolve) => (endLogin = resolve));
-  const guest = new GuestStandIn("kc1", { ...EMPTY, hasData: true });
+  guest = new GuestStandIn("kc1", { ...EMPTY, hasData: true });
   guest.readIdentity = () => login.then(() => ({ hasData: true, identity }));
   const hosts = { guest: () => guest, stream: open, closed: () => undefined };
   access = new ClusterClient(hosts, config, new NoAnswerCache(() => !isChanging));
@@ -76,4 +77,32 @@ test.each([
   endLogin();
   for (let count = 0; count < 5; count++) await read();
   expect(readers()).toEqual(Array(5).fill(expect.not.stringContaining("token")));
+});
+
+test("repeats a read with the identity if the token is revoked later", async () => {
+  bind("valid");
+  await read();
+  server.answer = ({ user }) => (user === "token" ? [401, {}] : [200, { metadata: {} }]);
+  endLogin();
+  await read();
+  await read();
+  expect(readers().map((user) => user === "token")).toEqual([true, true, false, false]);
+});
+
+test("a preview fails like its up if no controller gives the identity", async () => {
+  const refusal = new Promise<void>((resolve) => (endLogin = resolve));
+  guest.readIdentity = () => refusal.then(() => ({ hasData: true, identity: undefined }));
+  bind("valid");
+  await read();
+  endLogin();
+  await expect(access.identity(contextOf("urn"))).rejects.toThrow("it has no identity");
+  await expect(read()).rejects.toThrow("it has no identity");
+});
+
+test("closing ends the login that the token has made needless", async () => {
+  const readIdentity = jest.spyOn(guest, "readIdentity");
+  bind("valid");
+  await read();
+  access.close();
+  expect(readIdentity.mock.calls.map(([call]) => call.signal.aborted)).toEqual([true]);
 });
