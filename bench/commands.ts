@@ -71,11 +71,11 @@ export async function commitNewValue(): Promise<string> {
   return value;
 }
 
-/** Gives the app a new pod that no node can run, so that an `up` waits for it in vain. */
+/** Gives the app a new pod that is never scheduled, so that an `up` waits for it in vain. */
 export async function commitBrokenApp(): Promise<void> {
   const text = readFileSync(MANIFEST, "utf8");
-  const selector = "      nodeSelector: { absent: label }\n";
-  writeFileSync(MANIFEST, text.replace(/^ {6}containers:/m, `${selector}$&`));
+  const scheduler = "      schedulerName: absent\n";
+  writeFileSync(MANIFEST, text.replace(/^ {6}containers:/m, `${scheduler}$&`));
   await run(["git", "commit", "--message=Break the app", MANIFEST], { cwd: gitOpsTree });
 }
 

@@ -68,12 +68,18 @@ export class ServicePortForwarder implements TcpStreamOpener {
     const { namespace, service, port } = this.at;
     const path = `/api/v1/namespaces/${namespace}`;
     const objects = this.cluster.objects(limits);
-    const found = await objects.get(`${path}/services/${service}`);
+    // The namespace has few pods, so their list need not wait for the selector.
+    const [found, all] = await Promise.all([
+      objects.get(`${path}/services/${service}`),
+      objects.list(`${path}/pods`),
+    ]);
     if (found === undefined) throw this.absent("the service does not exist");
     const { selector, ports } = serviceSchema.parse(found).spec;
-    const labels = Object.entries(selector).map(([key, value]) => `${key}=${value}`);
+    const labels = Object.entries(selector);
     if (labels.length === 0) throw this.absent("the service selects no pods");
-    const pods = await objects.list(`${path}/pods`, { labelSelector: labels.join(",") });
+    const pods = all.filter(({ metadata }) =>
+      labels.every(([key, value]) => metadata.labels[key] === value),
+    );
     const ready = pods.find(isReady);
     if (ready === undefined) throw this.absent("none of its pods is ready", claimHint(pods));
     const exposed = ports.find((one) => one.port === port)?.targetPort ?? port;

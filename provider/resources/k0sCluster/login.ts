@@ -1,6 +1,7 @@
 /** Keeps the login in the kubeconfig of `K0sCluster` usable: clients/k0s/adminAccount.ts. */
 import { warnOfFault } from "../../../base/log";
 import { takeReading } from "../../../base/reading";
+import type { Reading } from "../../../base/reading";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { AdminAccount } from "../../../clients/k0s/adminAccount";
@@ -42,19 +43,30 @@ export const keepsKubeconfig = (wanted: Inputs, state: State): boolean =>
   ![REVOKED, IRREVOCABLE].includes(state.kubeconfigStatus) &&
   kubeconfigVerdict(wanted, state) === "valid";
 
-/** The status of the kubeconfig, with what the API knows of its login. */
+/** Whether the account of the kubeconfig is current. Undefined if it has none. */
+export function readKubeconfigAccount(
+  context: Context,
+  kubeconfig: string,
+): Promise<Reading<boolean>> | undefined {
+  const uid = kubeconfigAccount(kubeconfig);
+  if (uid === undefined) return undefined;
+  const account = new AdminAccount(context.pool.cluster(), within(context, ANSWER_SECONDS));
+  return takeReading("its account", account.isCurrent(uid));
+}
+
+/** The status of the kubeconfig, with what the API knows. `begun`: a read of its account. */
 export async function observeKubeconfig(
   context: Context,
   { name }: Inputs,
   view: ClusterView,
   { kubeconfig, kubeconfigStatus: status }: State,
+  begun?: Promise<Reading<boolean>>,
 ): Promise<string> {
   const hasApiAnswered = view.workers !== undefined;
   if (status !== "valid" || !hasApiAnswered) return status;
-  const uid = kubeconfigAccount(kubeconfig);
-  if (uid === undefined) return IRREVOCABLE;
-  const account = new AdminAccount(context.pool.cluster(), within(context, ANSWER_SECONDS));
-  const reading = await takeReading("its account", account.isCurrent(uid));
+  const early = await begun;
+  const reading = early?.isRead === true ? early : await readKubeconfigAccount(context, kubeconfig);
+  if (reading === undefined) return IRREVOCABLE;
   if (reading.isRead) return reading.value ? status : REVOKED;
   context.signal.throwIfAborted();
   warnOfFault(context, `${name}: the account of its kubeconfig was not read: ${reading.reason}`);

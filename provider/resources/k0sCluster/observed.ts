@@ -18,7 +18,7 @@ import type { K0sState } from "../../../clients/k0s/observed";
 import { isSlowToAnswer } from "../../../base/silences";
 import { fullDiskWarnings, readMembersLowOnDisk, unreadDiskWarnings } from "./diskWarnings";
 import { dataLossWarnings, clusterWarnings } from "./health";
-import { kubeconfigVerdict, observeKubeconfig } from "./login";
+import { kubeconfigVerdict, observeKubeconfig, readKubeconfigAccount } from "./login";
 import { observedClusterMembers, pendingK0sUpgrades } from "./plan";
 import { membersLeftToStop } from "./stop";
 import {
@@ -47,8 +47,11 @@ export async function observeCluster(
   recorded: State | undefined,
   before?: Inputs,
 ): Promise<State | undefined> {
-  if (recorded !== undefined)
+  if (recorded !== undefined) {
     context.pool.cluster().bind(recorded.caFingerprint, recorded.kubeconfig);
+  }
+  const isRefresh = recorded !== undefined && !context.pool.isChanging && !isApiStopped(context);
+  const account = isRefresh ? readKubeconfigAccount(context, recorded.kubeconfig) : undefined;
   const [view, suspects] = await Promise.all([
     viewOf(context, wanted, recorded),
     recorded && !context.pool.isChanging ? readMembersLowOnDisk(context, wanted) : [],
@@ -64,7 +67,7 @@ export async function observeCluster(
   if (state === undefined) return undefined;
   const stopping = nameList(await membersLeftToStop(context, wanted));
   const outdated = outdatedOf(context, wanted, view);
-  const kubeconfigStatus = await observeKubeconfig(context, wanted, own, state);
+  const kubeconfigStatus = await observeKubeconfig(context, wanted, own, state, account);
   return { ...state, kubeconfigStatus, outdated, ...(stopping.length > 0 && { stopping }) };
 }
 

@@ -86,7 +86,7 @@ const service = {
 };
 
 const podNamed = (name: string, isReady: boolean): object => ({
-  metadata: { name },
+  metadata: { name, labels: { app: "gitea" } },
   spec: {
     containers: [{ ports: [{ name: "http", containerPort: 3001 }] }],
     volumes: [{ emptyDir: {} }, { persistentVolumeClaim: { claimName: "gitea-data" } }],
@@ -130,7 +130,10 @@ export class ClusterStandIn {
     });
     if (path.endsWith("/services/gitea-http")) return answer(service);
     if (path.includes("/pods?")) {
-      return answer({ items: [podNamed("gitea-0", false), podNamed("gitea-1", this.isReady)] });
+      const other = { ...podNamed("other", true), metadata: { name: "other" } };
+      return answer({
+        items: [other, podNamed("gitea-0", false), podNamed("gitea-1", this.isReady)],
+      });
     }
     if (path === "/api/v1/nodes/worker-1" && this.isDrained) {
       return answer({ metadata: { annotations: { [DRAINED]: "hv1" } } });
