@@ -79,6 +79,10 @@ export async function commitBrokenApp(): Promise<void> {
   await run(["git", "commit", "--message=Break the app", MANIFEST], { cwd: gitOpsTree });
 }
 
+/** The tree outlives the lab, so the next lab would wait for a broken app too. */
+export const revertLastCommit = (): Promise<unknown> =>
+  run(["git", "revert", "--no-edit", "HEAD"], { cwd: gitOpsTree });
+
 const timed = (...command: string[]): Promise<number> =>
   seconds(inOperator(command), { cwd: checkout, env: labEnvironment(), timeoutSeconds: 900 });
 

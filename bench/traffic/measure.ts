@@ -8,7 +8,7 @@ import { labEnvironment } from "../../lab/stack/environment";
 import { addOnsBegun } from "../../lab/stack/up";
 import { attempt, run } from "../../support/command";
 import { say, step } from "../../support/progress";
-import { commitBrokenApp, commitNewValue } from "../commands";
+import { commitBrokenApp, commitNewValue, revertLastCommit } from "../commands";
 import { aligned, rounded } from "../figures";
 import type { Options } from "../options";
 import { seconds } from "../stack";
@@ -31,7 +31,7 @@ const COMMANDS: Command[] = [
   { name: "up, one manifest", words: ["up", "--yes"], prepare: commitNewValue },
   RESTART,
 ];
-/** It comes last, because the app stays broken. */
+/** It comes last, because the app stays broken in the cluster. */
 const BROKEN_APP: Command = {
   name: "up, broken app",
   words: ["up", "--yes"],
@@ -67,7 +67,7 @@ export async function measureTraffic({ sizes: [namespaces = 1] }: Options): Prom
     const lossy = await withSlowLink(LOSS_PERCENT, () =>
       measure(`large, ${ROUND_TRIP_MS} ms, ${LOSS_PERCENT} % loss`, [STATUS, RESTART]),
     );
-    const broken = await measure("large", [BROKEN_APP]);
+    const broken = await measure("large", [BROKEN_APP]).finally(revertLastCommit);
     const withRoundTrips = far.map((one, index) => {
       const extraMs = (one.seconds - (small[index]?.seconds ?? 0)) * 1000;
       return { ...one, roundTrips: Math.round(extraMs / ROUND_TRIP_MS) };
