@@ -156,7 +156,9 @@ async function takeBaselineOfPlan(
   if (model.changes.length === 0 || deployment.isStep === true) return "unchanged";
   const read = () => openSiteForBaseline(terminal, deployment, { state, leftOut });
   // Any other change may restart a machine, which would leave a dead connection.
-  const isOnlyCommit = model.changes.every((one) => isResource(one, "GitSeed", "FluxHandOver"));
+  const isOnlyCommit = model.changes.every((one) =>
+    isResource(one, "GitSeed", "FluxHandOver", "FluxWatch", "SiteBackup"),
+  );
   return isOnlyCommit ? keepLoginsOf(read) : read();
 }
 
