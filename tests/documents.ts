@@ -38,7 +38,7 @@ export const EVERY_PAGE: readonly string[] = [
 
 /** The projects in examples/. */
 export const EXAMPLES: readonly string[] = readdirSync(join(checkout, "examples")).filter(
-  (name) => name !== "README.md",
+  (name) => !["README.md", "recipes"].includes(name),
 );
 
 export const read = (page: string): string => readFileSync(join(checkout, page), "utf8");
