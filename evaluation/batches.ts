@@ -16,7 +16,7 @@ export const NIX_MEMORY_VARIABLE = "PULUMI_MICROVM_EVALUATION_MIB";
 const DEFAULT_MIB = 3072;
 /**
  * With half of this, a process collects garbage for each system and restarts after three. Two such
- * processes are no faster than one: docs/performance.md#what-limits-a-cold-evaluation.
+ * processes are no faster than one: bench/README.md.
  */
 const PROCESS_MIB = 3072;
 /** What a process can add between two measurements. */

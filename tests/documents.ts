@@ -32,7 +32,7 @@ export const EVERY_PAGE: readonly string[] = [
     .filter((name) => name.endsWith(".md"))
     .map((name) => join("docs", name)),
   ...["README.md", "CONTRIBUTING.md", "CHANGELOG.md"],
-  join("examples", "README.md"),
+  ...["bench", "components/sdk", "examples", "lab"].map((folder) => join(folder, "README.md")),
   join("templates", "site", "README.md"),
 ];
 

@@ -24,7 +24,7 @@ test.each([
   ["README.md", `Nix ${MIN_NIX_VERSION.join(".")}+`],
   ["README.md", `Helm ${helm}`],
   ["README.md", `CLI ${engine.replace(", ", ".")}+`],
-  ["README.md", `@pulumi/pulumi ${sdk}+`],
+  ["docs/design.md", `@pulumi/pulumi ${sdk}+`],
 ])("%s has %j", (file, text) => {
   expect(read(file).includes(text)).toBe(true);
 });

@@ -4,7 +4,6 @@ import { join } from "node:path";
 import ts from "typescript";
 import { parse } from "yaml";
 import { checkout } from "../../../../lab/paths";
-import { blocks } from "../../../../support/markdown";
 import { siteTypes } from "../../../../tools/schema/siteTypes";
 
 const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
@@ -77,15 +76,6 @@ test.each([
   ["vms: { a: { hypervisor: 'hv1' } }", "'ip' is missing"],
 ])("refused: %s", (keys, message) => {
   expect(errorsOf(`{ ...base, ${keys} }`)).toEqual([expect.stringContaining(message)]);
-});
-
-test("the README's site in TypeScript has the type of a site", () => {
-  const [yaml = ""] = blocks(read("README.md"), "yaml");
-  const [typed = ""] = blocks(read("README.md"), "ts");
-  const others = `...${JSON.stringify(parse(yaml))} as const,`;
-  source = typed.replace("pulumi-microvm", "./define").replace(/\/\/ The other keys.*/, others);
-  expect(source).toContain("hostKey");
-  expect(editor.getSemanticDiagnostics(FILE).map(({ messageText }) => messageText)).toEqual([]);
 });
 
 test("an editor describes a key, and completes the others", () => {
