@@ -13,7 +13,6 @@ export const PAGES: readonly string[] = [
   join("docs", "getting-started.md"),
   join("docs", "everyday.md"),
   join("docs", "apps.md"),
-  join("docs", "set-up.md"),
   join("docs", "import.md"),
   join("docs", "ci-and-state.md"),
   join("docs", "operations.md"),

@@ -21,7 +21,7 @@ interface NetworkVolume {
 const WHAT = "a temporary cluster would mount this storage, which other clusters may use too";
 const REMEDY =
   "move it to a folder that only its own stack applies, or put ${CLUSTER_NAME} into its path: " +
-  `${DOCS}/temporary-clusters.md#storage-on-a-nas`;
+  `${DOCS}/ci-and-state.md#storage-on-a-nas`;
 
 /** One message for each such volume in the objects and the Helm values of a temporary cluster. */
 export async function sharedStorageFaults(

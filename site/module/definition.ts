@@ -15,7 +15,8 @@ export interface SiteDefinition {
   onDestroy?: "keep" | "erase" | undefined;
   /**
    * Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on:
-   * docs/temporary-clusters.md. Default: the site has one permanent stack.
+   * temporary clusters (docs/ci-and-state.md#temporary-clusters). Default: the site
+   * has one permanent stack.
    */
   copies?: {
     /** How many temporary clusters can exist at the same time, 1 to 64. */

@@ -37,7 +37,7 @@ beforeAll(async () => {
     "files.env": "NAME=value\n",
     "dns.env": "token=value\n",
   });
-  sh(FIRST_DAY, blockWith("first-app", "", "sops --encrypt"));
+  sh(FIRST_DAY, blockWith("getting-started", "", "sops --encrypt"));
 }, BUILD_TIMEOUT_MS);
 afterAll(removeTrees);
 

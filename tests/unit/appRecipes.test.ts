@@ -1,4 +1,4 @@
-/** Follows each recipe of docs/apps.md from the repository of docs/first-app.md. */
+/** Follows each recipe of docs/apps.md from the repository of docs/getting-started.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { withTree } from "../../gitops/tree/tree";
@@ -14,7 +14,7 @@ const PATH = "gitops/clusters/prod";
 
 /** Returns the site, and the objects by `KIND NAME`. The preview must have nothing to say. */
 async function follow(title: string, root = siteTree("templates/site")) {
-  const text = read("docs/first-app.md") + section("docs/apps.md", title);
+  const text = read("docs/getting-started.md") + section("docs/apps.md", title);
   const site = parseSite(followEdits(text, root, firstSite()), "stacks/prod.yaml");
   const settings = site.gitOps?.settings ?? {};
   const more = { site, tree: { directory: root, path: PATH }, settings };
@@ -87,7 +87,7 @@ test("a local PVC grows with its worker, and the class of Ceph allows growth", a
     expect.objectContaining({ name: "ceph-block", allowVolumeExpansion: true }),
   );
   const [diff = ""] = blocks(section("docs/apps.md", "Grow a PVC"), "diff");
-  expect(read("docs/first-app.md")).toContain(/^-(.*)/m.exec(diff)?.[1]);
+  expect(read("docs/getting-started.md")).toContain(/^-(.*)/m.exec(diff)?.[1]);
 });
 
 test("NFS uses the kubelet's directory of k0s, and not the default class", async () => {

@@ -1,4 +1,4 @@
-/** The template's tree and the manifests of docs/first-app.md, as the reader builds them. */
+/** The template's tree and the manifests of docs/getting-started.md, as the reader builds them. */
 import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
@@ -14,7 +14,7 @@ import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
 afterAll(removeTrees);
 
 const PATH = "gitops/clusters/prod";
-const GUIDE = read("docs/first-app.md");
+const GUIDE = read("docs/getting-started.md");
 const COMMAND = `${/curl --retry .* http:/.exec(GUIDE)?.[0] ?? ""}//192.0.2.211/`;
 const RANGE = { range: "192.0.2.202-192.0.2.211", addresses: { HELLO_IP: "192.0.2.211" } };
 const WITH_RANGE = {

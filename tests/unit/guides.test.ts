@@ -47,6 +47,8 @@ const MADE = [
   "stack.json",
   "gitops/apps/dns.sops.yaml",
   "apps/dns.sops.yaml",
+  "gitops/apps/files.sops.yaml",
+  "apps/files.sops.yaml",
   "gitops/infrastructure-staging/",
   "gitops/apps-staging/",
   "../apps/files.yaml",
@@ -58,7 +60,7 @@ const PLACES = ["", join(".github", "workflows"), join("gitops", "apps")];
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
 /** An annotation of Cilium, or the claim of the examples. */
-const OF_CLUSTER = /^lbipam\.cilium\.io\/|^shop\/(data|notes)$|^pulumi-microvm\/holder$/;
+const OF_CLUSTER = /^lbipam\.cilium\.io\/|^shop\/(data|notes)$|^default\/|^pulumi-microvm\/holder$/;
 
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {
@@ -147,7 +149,7 @@ describe.each(PAGES)("%s", (page) => {
   test("has commands that there are", async () => {
     for (const [program = "", ...words] of commands(text)) {
       const check = CHECK[program];
-      if (check === undefined) expect(COMMON).toContain(program);
+      if (check === undefined) expect(COMMON).toContain(program.replace(/^\(/, ""));
       else await check(words);
     }
   });
@@ -241,8 +243,7 @@ function faults(yaml: string): string[] {
 
 /** The example of a single VM has a site of its own. A later step needs the earlier edit. */
 function siteFor(part: string): string {
-  const [first = ""] = blocks(read(join("docs", "set-up.md")), "yaml");
-  if (/^ {2}vm1:/m.test(part)) return first;
+  if (/^ {2}vm1:/m.test(part)) return read(join("examples", "recipes", "one-vm.yaml"));
   const template = firstSite();
   const [address = ""] = blocks(
     section("docs/operations.md", "From one controller to three"),

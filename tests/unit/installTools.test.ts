@@ -49,7 +49,6 @@ const BASIC = "cat cd curl export grep mkdir mv rm scp sed ssh sudo tar test xar
 
 test.each([
   ["getting-started", []],
-  ["first-app", []],
   ["apps", []],
   ["everyday", []],
   // The page says how to get it on another Linux.

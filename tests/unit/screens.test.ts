@@ -9,7 +9,6 @@ const PAGES = [
   "backups",
   "cli",
   "everyday",
-  "first-app",
   "getting-started",
   "operations",
   "recovery",

@@ -95,7 +95,7 @@ const SPELLINGS = table(
 
 const COPIES = `## Sites with copies
 
-The key \`copies\` defines numbered [temporary clusters](temporary-clusters.md).
+The key \`copies\` defines numbered [temporary clusters](ci-and-state.md#temporary-clusters).
 Number 2 of stacks/dev.yaml is the stack \`dev-2\`. Its cluster is \`NAME-2\`, and its VM \`kw1\` is
 \`dev-2-kw1\` on the hypervisor, with at most 63 characters. The host name stays \`kw1\`. An
 address that moves with the number also moves where another key repeats it, such as \`endpoint\`,

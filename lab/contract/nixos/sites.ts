@@ -59,7 +59,7 @@ export function guides(): Site[] {
   const added = part.parse(parse(block("docs/cluster.md", "yaml", "virtualIp: 192.0.2.20 }")));
   const cluster = { ...site.cluster, ...added.cluster };
   return [
-    siteOf("the first VM", block("docs/set-up.md", "yaml", "flake:")),
+    siteOf("the first VM", read("examples/recipes/one-vm.yaml")),
     siteOf("the first cluster", stringify({ ...site, cluster })),
   ].map(oneOfEachKind);
 }

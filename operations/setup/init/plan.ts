@@ -338,7 +338,7 @@ function tunnelNote(host: NewHost, { vms }: SiteModel): string | false {
   return (
     controller !== undefined &&
     `${host.name} forwards no port to ${controller.name}, so kubectl needs a tunnel: see ` +
-      `${DOCS}/set-up.md#a-second-stack.`
+      `${DOCS}/getting-started.md#a-second-stack.`
   );
 }
 

@@ -36,8 +36,8 @@ export interface Proposal {
 const PREFIX = { controller: "kc", worker: "kw", vm: "vm" };
 
 /**
- * What a worker needs for the add-ons of `--gitops`, an app and an upgrade: docs/set-up.md#sizes.
- * Room for a second stack is not taken from it.
+ * What a worker needs for the add-ons of `--gitops`, an app and an upgrade:
+ * docs/getting-started.md#sizes. Room for a second stack is not taken from it.
  */
 export const ADD_ON_WORKER_MIB = 3 * MIB_PER_GIB;
 /** What a worker needs for Ceph. Room for a second stack is not taken from it. */

@@ -133,14 +133,14 @@ soakDescribe("a new user", () => {
   });
 
   test("the first app comes and goes", async () => {
-    const follow = (title: string) => user.follow("docs/first-app.md", title);
+    const follow = (title: string) => user.follow("docs/getting-started.md", title);
     for (const title of ["Add it", "Give it a volume", "Reach it"]) await follow(title);
     await sh("echo '  - files.yaml' >>gitops/apps/kustomization.yaml");
     const { text, stdout } = await follow("Deploy it");
     expect(text).toContain("http://198.18.0.210/");
     expect(text).toMatch(/^service\/files +LoadBalancer /m);
     expect((await follow("Remove it")).text).toContain("delete Deployment default/files");
-    if (fitsScreens) expectScreen("docs/first-app.md", "plan", stdout("up"));
+    if (fitsScreens) expectScreen("docs/getting-started.md", "app-plan", stdout("up"));
   });
 
   const task = (title: string) => user.follow("docs/everyday.md", title);

@@ -13,7 +13,7 @@ import { labEnvironment } from "../../../lab/stack/environment";
 import { inOperator } from "../../../lab/machines/network";
 import { checkout, labSource, newestDirectory } from "../../../lab/paths";
 import { sshConfigFile } from "../../../lab/machines/ssh";
-import { blocks, overlaid, read, section } from "../../documents";
+import { blocks, overlaid, section } from "../../documents";
 import { ok, on, start } from "../lab";
 import type { Ended, Started } from "../lab";
 import { OPERATOR, serveCharts, useLabCharts } from "./templateCharts";
@@ -34,6 +34,15 @@ const flake = (microvm: string): string => `{
 /** Real hosts have a gateway, which `init` gives to the VMs. */
 const gateway = (verb: "replace" | "del") =>
   Promise.all(["hv1", "hv2"].map((host) => on(host, `ip route ${verb} default via ${OPERATOR}`)));
+
+/** The sections of the first guide whose commands lead to a cluster. */
+const FIRST_STEPS = [
+  "Write the repository",
+  "Prepare the hosts",
+  "Create the cluster",
+  "Look around",
+  "Keep two things safe",
+];
 
 const END_OF_COMMAND = "end-of-command";
 /** These lines depend on the machine that runs the lab, whose VMs need no KVM. */
@@ -56,7 +65,9 @@ export class NewUser {
   readonly directory = join(this.root, "first-cluster");
   readonly url = `file://${this.published}`;
   readonly compiledCli = join(this.published, "bin", "cli", "main.js");
-  readonly firstCommands = this.commandsIn(read("docs/getting-started.md"));
+  readonly firstCommands = FIRST_STEPS.flatMap((title) =>
+    this.commandsIn(section("docs/getting-started.md", title)),
+  );
 
   /** `compiled`: instead of the Git repository, there is a compiled copy with `compiledCli`. */
   async prepare(form: "git" | "compiled" = "git"): Promise<void> {

@@ -61,7 +61,7 @@ test("the recipe for NFS keeps the export from a temporary cluster", async () =>
   const place = (path: string): string => join(root, "gitops", path);
   cpSync(place("infrastructure"), place("infrastructure-dev"), { recursive: true });
   followEdits(section("docs/apps.md", "NFS from a NAS"), root, "");
-  followEdits(section("docs/temporary-clusters.md", "Storage on a NAS"), root, "");
+  followEdits(section("docs/ci-and-state.md", "Storage on a NAS"), root, "");
   const tree = { directory: root, path: "gitops/clusters/prod" };
   const more = { site: temporary, tree, settings: permanent.gitOps?.settings ?? {} };
   const read = () => saidAbout("", more, { ageKey: "k" });

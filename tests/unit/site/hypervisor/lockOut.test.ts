@@ -20,7 +20,12 @@ describe("example keys", () => {
   });
 
   test("include each key that we publish, also for a jump host", () => {
-    const files = [...PAGES, "stacks/example-production.yaml", "templates/site/stacks/prod.yaml"];
+    const files = [
+      ...PAGES,
+      "examples/recipes/one-vm.yaml",
+      "stacks/example-production.yaml",
+      "templates/site/stacks/prod.yaml",
+    ];
     const keys = new Set(files.flatMap((file) => read(file).match(/ssh-ed25519 \S{68}/g) ?? []));
     expect(keys.size).toBeGreaterThan(1);
     for (const key of keys) {
