@@ -44,7 +44,7 @@ export const COLLEAGUE_DOCS_LINK = `${DOCS}/everyday.md#let-a-colleague-join`;
 /** For a host that was given up. A recovery has only what the backups had. */
 export const LAST_WRITES_REMEDY =
   "Its disks may have the only copy of the last writes. To get those files while its VMs stay " +
-  `off, see ${DOCS}/returned-host.md`;
+  `off, see ${DOCS}/recovery.md#a-host-that-came-back`;
 
 export const RESTORE_CEPH_QUORUM =
   "If Ceph has lost only its quorum, one monitor is enough to get its PVCs back: " +

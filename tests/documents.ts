@@ -18,7 +18,6 @@ export const PAGES: readonly string[] = [
   join("docs", "operations.md"),
   join("docs", "backups.md"),
   join("docs", "recovery.md"),
-  join("docs", "returned-host.md"),
   join("docs", "troubleshooting.md"),
   join("docs", "volumes.md"),
   join("docs", "machines.md"),

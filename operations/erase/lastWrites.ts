@@ -12,7 +12,7 @@ export function warnOfLastWrites(terminal: Terminal, orphans: readonly Orphan[])
     "Warning: the VM was made anew without these disks. They may have the only copy of its " +
       "last writes:",
     ...images,
-    `Get the files first: ${DOCS}/returned-host.md#get-the-files`,
+    `Get the files first: ${DOCS}/recovery.md#get-the-files`,
   ];
   terminal.note(terminal.paint("yellow", lines.join("\n")));
 }

@@ -114,7 +114,7 @@ export function describeJudgedVms(
       `The site has abandoned the old ${describePlaces(abandoned)}: ${describeReasons(abandoned)}.`,
       "Their disks are set aside, and stay until you purge them. They lack what the site has " +
         `written since ${since}, but may have the only copy of earlier writes that no backup ` +
-        `has: ${DOCS}/returned-host.md`,
+        `has: ${DOCS}/recovery.md#a-host-that-came-back`,
       ...offerToKeep(abandoned, choices),
     );
   }

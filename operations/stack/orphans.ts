@@ -33,7 +33,7 @@ export interface Orphan {
   lastWritesIn?: string;
 }
 
-const LAST_WRITES = ` (may have the only copy of its last writes: ${DOCS}/returned-host.md)`;
+const LAST_WRITES = ` (may have the only copy of its last writes: ${DOCS}/recovery.md#get-the-files)`;
 
 /** What it is, and what its removal may cost. */
 export const describeOrphan = ({ text, lastWritesIn }: Orphan): string =>

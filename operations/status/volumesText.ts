@@ -79,7 +79,7 @@ export function lostVolumesText(lost: readonly ReleasedVolume[]): string {
   return [
     "Former volumes that no worker has. Their PVCs may have had newer volumes:",
     ...foldRows(lost.map(({ name, claim }) => `${name}  ${claim}`)).map((row) => `  ${row}`),
-    `Only the old disk shows which has the last writes: ${DOCS}/returned-host.md#get-the-files`,
+    `Only the old disk shows which has the last writes: ${DOCS}/recovery.md#get-the-files`,
     `Remove one from this list: ${ownCommand("purge VOLUME")}`,
   ].join("\n");
 }

@@ -1,4 +1,4 @@
-/** Follows docs/returned-host.md in the lab. */
+/** Follows docs/recovery.md#a-host-that-came-back in the lab. */
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -24,7 +24,7 @@ async function listFindings(severity: string) {
 
 const listFaults = () => listFindings("fault");
 
-const LAST_WRITES = /only\s+copy[^]*returned-host\.md/;
+const LAST_WRITES = /only\s+copy[^]*recovery\.md#/;
 
 test.each([
   [/another machine[^]* recover$/, () => hv1.write("machine-id", `${"f".repeat(32)}\n`)],

@@ -20,7 +20,7 @@ jest.mock("../../operations/stack/site", () => ({ readSiteQuietly: () => undefin
 
 useMovedVm();
 
-const WARNED = /Warning: .*last writes:\n {2}hv1: \S+var.img\n.*returned-host.md.*\n.*Type kc1/;
+const WARNED = /Warning: .*last writes:\n {2}hv1: \S+var.img\n.*#get-the-files.*\n.*Type kc1/;
 
 /** Runs the command on hv1. Returns what it has printed and asked. */
 async function purge(names: string[], erase = false): Promise<string> {
@@ -64,9 +64,9 @@ async function replaceVm(): Promise<void> {
 
 const hasImages = (): boolean[] => [hv1, hv2].map((box) => fs.existsSync(box.moved(IMAGE)));
 
-test("the purge of docs/returned-host.md warns, and erases only the old VM", async () => {
+test("the purge of docs/recovery.md warns, and erases only the old VM", async () => {
   await replaceVm();
-  const page = section("docs/returned-host.md", "Use the host again");
+  const page = section("docs/recovery.md", "Use the host again");
   expect(page).toContain("purge kw2 kw2.var --host hv2\n");
   expect(await purge(["kc1", "kc1.var"])).toMatch(WARNED);
   expect([hasImages(), runningOn()]).toEqual([[false, true], ["hv2"]]);

@@ -238,7 +238,7 @@ test("it refuses while the old VM runs, and names keep-off", async () => {
 imageTest("the page sets the data of a controller aside, on a host without /mnt", () => {
   run("mkdir -p vms/kc2 var/lib/k0s; mkfs.ext4 -q -d var vms/kc2/var.img 8M");
   const title = "Controllers from before a restore";
-  const script = blocks(section("docs/returned-host.md", title), "").join("");
+  const script = blocks(section("docs/recovery.md", title), "").join("");
   expect(script).not.toContain("/mnt");
   run(script.replaceAll("/var/tmp", hv2.root).replaceAll("/var/lib/microvms", hv2.path("vms")));
   expect(run("debugfs -R 'ls /lib' vms/kc2/var.img 2>&1").match(/k0s\S*/g)).toEqual(["k0s-old"]);

@@ -53,10 +53,9 @@ test.each([
   ["everyday", []],
   // The page says how to get it on another Linux.
   ["operations", ["nixos-rebuild"]],
-  ["recovery", []],
   ["volumes", []],
   // On the host.
-  ["returned-host", ["mount", "umount"]],
+  ["recovery", ["mount", "umount"]],
 ])("docs/%s.md needs only the tools of that shell", (page, others) => {
   const provided = ["nix", "pulumi", ...TOOLS.flatMap((tool) => PROGRAMS[tool] ?? tool)];
   const known = [...provided, ...BASIC, ...others];

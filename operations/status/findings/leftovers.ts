@@ -38,7 +38,7 @@ export function findAbandonedDisks({ orphans }: ObservedStack): StackFinding[] {
     return `  ${purgeOrphansCommand(host, there)}`;
   });
   const advice =
-    `First get the files that you need: ${DOCS}/returned-host.md\n` +
+    `First get the files that you need: ${DOCS}/recovery.md#get-the-files\n` +
     "Then erase the disks for good:";
   return [asWarning("leftover", "abandoned disks", what.join("\n"), advice, ...purges)];
 }

@@ -142,7 +142,8 @@ async function refuseNamesake(
   const phase = vmMoveRecord(facts, vm)?.phase;
   if (phase === "left" || phase === "arriving" || !hasVmInService(facts, vm, context)) return;
   const remedy =
-    `The one on ${to} may have the only copy of its last writes: ${DOCS}/returned-host.md. ` +
+    `The one on ${to} may have the only copy of its last writes: ` +
+    `${DOCS}/recovery.md#a-host-that-came-back. ` +
     `If nobody needs it, remove it: ${ownCommand("status")} lists it.`;
   throw refusal(vm, `both ${from} and ${to} have a VM of that name`, remedy);
 }

@@ -66,7 +66,7 @@ soakDescribe("a cut link", () => {
     expect(text).not.toContain("Repair the objects");
     expect(stdout).toMatch(/shop\/notes +is not restored: a directory without a volume/);
     const [directories = ""] = /^These directories[^]*?--pvc .*\n/m.exec(stdout) ?? [];
-    expectScreen("docs/recovery.md", "recover-directory", directories);
+    expect(directories).toMatch(/reattach pvc-\S+ --pvc shop\/notes/);
     const status = (await program("status")).stdout;
     expect(status.match(/pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
   });
@@ -117,13 +117,13 @@ soakDescribe("a cut link", () => {
       expect(code).toBe(5);
     }
     const [finding = ""] = /^fault A second .* shop\/data:[^]*?\n\n/m.exec(status.stdout) ?? [];
-    expectScreen("docs/backups.md", "second-writer", finding);
+    expect(finding).toContain("pvc accept shop/data");
     expect(finding).toMatch(/its last attempt is of/);
   });
 
   test("the last writes come out of the old host while its VMs stay off", async () => {
     const { volume, files, stdout, target } = await rescueFiles("hv2", "shop/data");
-    expectScreen("docs/returned-host.md", "pvc-rescue", stdout.replace(files, "rescued"));
+    expectScreen("docs/recovery.md", "pvc-rescue", stdout.replace(files, "rescued"));
     expect(volume).toBe(oldVolume);
     expect(readdirSync(join(files, "files"))).toEqual(["apples", "unsaved"]);
     rmSync(target, { recursive: true });

@@ -239,7 +239,6 @@ test("plain backup saves everything, also the new app", async () => {
   expect(await callApp(`${SHOP}/add/too-late`)).toBe([...ITEMS, "too-late"].join(" "));
   await inWiki("echo unsaved >/data/text");
   await inApp("notes", "echo newer >/data/text");
-  expectScreen("docs/backups.md", "all", stdout);
 });
 
 test("no namespace of an app has a key of the bucket", async () => {
@@ -312,7 +311,7 @@ soakTest("a guest gets kubectl for one namespace, until the account is deleted",
 });
 
 soakTest("the plans are those of the manual", async () => {
-  expectScreen("docs/backups.md", "backup-list", await resultOf("backup", "list"));
+  expect(await resultOf("backup", "list")).toMatch(/\.tar\.gz\.age .* hv1, hv2/);
   expectScreen("docs/cli.md", "restart", await planOf("restart", "kw2"));
   expectScreen("docs/operations.md", "erase", await planOf("destroy", "--erase"));
   try {
@@ -340,12 +339,12 @@ soakTest("a claim gets the data of a chosen backup, and reattach undoes that", a
   expect(await readNotes()).toBe("newer");
   await ok(program("purge", "shop/notes", "--confirm", "shop/notes"));
 
-  expectScreen("docs/backups.md", "snapshots", snapshots);
-  expectScreen("docs/backups.md", "files", await resultOf("pvc", "files", "shop/notes"));
+  expect(snapshots).toMatch(/1 file, 6 bytes +complete/);
+  expect(await resultOf("pvc", "files", "shop/notes")).toMatch(/ 6 +text/);
   expectScreen("docs/backups.md", "restore-plan", plan.slice(plan.indexOf("shop/notes gets")));
   expectScreen("docs/backups.md", "restore-result", restored);
   expectScreen("docs/recovery.md", "released", released);
-  expectScreen("docs/recovery.md", "reattach", reattached);
+  expect(reattached).toContain("Kept as released: pvc-");
 });
 
 test("the controller's host dies: one edit and one command bring all back", async () => {

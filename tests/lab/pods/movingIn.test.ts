@@ -1,5 +1,5 @@
 /**
- * Follows docs/moving-files.md and docs/own-backup-server.md with their own commands: files move
+ * Follows docs/moving-files.md and docs/backups.md with their own commands: files move
  * into a PVC, to a REST server, back into a new volume, and out of the cluster. hv1 plays both the
  * old machine and the server. The tests build on each other.
  */
@@ -18,7 +18,7 @@ import { PING_URL, PodSite, countPings, manifests } from "./podSite";
 import { REST_HOST, installRestServer, onRestHost, switchRestServer } from "./restServer";
 
 const FILES = "docs/moving-files.md";
-const SERVER = "docs/own-backup-server.md";
+const SERVER = "docs/backups.md";
 const WORKER_MIB = 192;
 const FILM_MIB = 320;
 const LARGER_WORKER = {
@@ -52,7 +52,8 @@ const [COPY_IN = "", EMPTY = ""] = recipe(FILES, "Copy the files in");
 const [VERIFY = ""] = recipe(FILES, "Verify the files");
 const [START = "", BACK_UP = ""] = recipe(FILES, "Start the app");
 const [COPY_OUT = ""] = recipe(FILES, "Get the files out");
-const [MODULE = ""] = recipe(SERVER, "A server on NixOS", "nix");
+const MODULE = read("examples/recipes/backup-server.nix").replaceAll("192.0.2.5", REST_HOST);
+const HTTPS = read("examples/recipes/backup-server-https.nix");
 const [ADD_USER = "", SET_UP = ""] = recipe(SERVER, "A server on NixOS");
 const [APPEND_ONLY = ""] = recipe(SERVER, "Protect the backups from deletion", "nix");
 const PRUNE = recipe(SERVER, "Protect the backups from deletion").at(-1) ?? "";
@@ -269,7 +270,7 @@ describe("backups go to a REST server", () => {
       openssl req -x509 -newkey ed25519 -nodes -subj /CN=lab -keyout key.pem -out fullchain.pem \\
         -addext subjectAltName=IP:${REST_HOST}
       chgrp restic *; chmod 640 *`);
-    await switchRestServer(MODULE, ...recipe(SERVER, "HTTP or HTTPS", "nix"));
+    await switchRestServer(MODULE, HTTPS);
     const words = `--cacert ${acme}/fullchain.pem cat config`;
     const after = await restic(OF_PVCS.replace("http", "https"), words).catch(String);
     await switchRestServer(MODULE);

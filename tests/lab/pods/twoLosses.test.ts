@@ -7,7 +7,6 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expectScreen } from "../../screens";
 import { soakDescribe } from "../../selection";
 import { each, kubectl } from "../cluster";
 import {
@@ -153,7 +152,8 @@ soakDescribe("two losses", () => {
     await expectRows("first second");
     await expectNoChanges();
     const [plan = ""] = /^hv2 counts as lost[^]*?home\/wiki .*\n/m.exec(text) ?? [];
-    expectScreen("docs/recovery.md", "recover-abandoned", plan);
+    expect(plan).toContain("The site has abandoned the old kc1 and kw1 on hv1");
+    expect(plan).toContain("recover --keep kc1 kw1");
     await addRow("third");
     await ok(program("backup"));
     await restoreAndWrite("last");

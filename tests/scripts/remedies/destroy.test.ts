@@ -298,7 +298,7 @@ describe("purge", () => {
 describe("the disk of an abandoned VM", () => {
   const NAME = "kc1.var-20270101T000000";
   const SET_ASIDE = "microvms/kc1/var.img.trash-20270101T000000";
-  const WARNING = /Warning: .*last writes:\n {2}hv1: \S+var.img.trash-\w+\n.*returned-host.md/;
+  const WARNING = /Warning: .*last writes:\n {2}hv1: \S+var.img.trash-\w+\n.*#get-the-files/;
 
   async function setAside(): Promise<void> {
     const record = fs.readFileSync(box.path("state/volumes/kc1.var.json"), "utf8");
@@ -315,7 +315,7 @@ describe("the disk of an abandoned VM", () => {
     const { text } = statusOf(
       (await observeStack(currentState(), flags, new AbortController().signal)) ?? {},
     );
-    expect(text).toMatch(/var.img.trash-20270101T000000[^]*only\s+copy[^]*returned-host.md/);
+    expect(text).toMatch(/var.img.trash-20270101T000000[^]*only\s+copy[^]*recovery.md#/);
     const image = "kc1.var-20270101T000000";
     const command = `purge ${image} --host hv1`;
     expect(text).toContain(command);

@@ -210,7 +210,7 @@ test("a doubt offers both ways, and a live abandoned VM is stopped first", () =>
 test("the plan says what the old disks may have, and what cannot be told", () => {
   const textOf = (one: Case) =>
     withoutCommandMarks(describeJudgedVms(listPlacedVms(survey(one)), {}, true).join("\n"));
-  expect(textOf({ marks: MARKS })).toMatch(/since 2027-01-10 00:00 UTC.* only copy.*returned-host/);
+  expect(textOf({ marks: MARKS })).toMatch(/since 2027-01-10 00:00 UTC.* only copy.*recovery.md#/);
   expect(textOf({})).toMatch(/No state proves[^]*recover --abandon kc1 kw1\n$/);
   expect(textOf({ state: ["hv1", FIRST] })).toBe("");
 });

@@ -82,7 +82,7 @@ describe("status", () => {
     const apps = appsWith({ lostVolumes: ["pvc-1", "pvc-2"] });
     const lost = statusOf({ volumes: asRead(volumes), apps }).text;
     expect(lost).toMatch(/no worker has.*newer volumes:\n {2}pvc-1 {2}shop\/data\n/);
-    expect(lost).toMatch(/Only the old disk.*returned-host.md#get-the-files\n.*purge/);
+    expect(lost).toMatch(/Only the old disk.*recovery.md#get-the-files\n.*purge/);
     expect(lost).not.toContain("reattach");
   });
 });
