@@ -33,7 +33,8 @@ export interface Orphan {
   lastWritesIn?: string;
 }
 
-const LAST_WRITES = ` (may have the only copy of its last writes: ${DOCS}/recovery.md#get-the-files)`;
+const RESCUE_GUIDE = `${DOCS}/recovery.md#get-the-files`;
+const LAST_WRITES = ` (may have the only copy of its last writes: ${RESCUE_GUIDE})`;
 
 /** What it is, and what its removal may cost. */
 export const describeOrphan = ({ text, lastWritesIn }: Orphan): string =>

@@ -315,7 +315,7 @@ describe("the disk of an abandoned VM", () => {
     const { text } = statusOf(
       (await observeStack(currentState(), flags, new AbortController().signal)) ?? {},
     );
-    expect(text).toMatch(/var.img.trash-20270101T000000[^]*only\s+copy[^]*recovery.md#/);
+    expect(text).toMatch(/only\s+copy[^]*var.img.trash-20270101T000000[^]*recovery.md#/);
     const image = "kc1.var-20270101T000000";
     const command = `purge ${image} --host hv1`;
     expect(text).toContain(command);
