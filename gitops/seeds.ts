@@ -172,7 +172,7 @@ async function missingDrivers(
   }
   return [
     `${key}: rook-ceph ${rook.release.chart.version} has no CSI drivers, so pods get no volumes ` +
-      `of Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#installation-order`,
+      `of Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#ceph`,
   ];
 }
 

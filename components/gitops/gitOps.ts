@@ -221,7 +221,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     const ready = dependencyOrFail(api, `The API of ${cluster.name}`);
     // `--exclude` skips this component and `api`, but no providers. So the provider must not refer
     // to them: the engine could not read its state any more. Its inputs refer to K0sCluster, so a
-    // new stack cannot exclude that: docs/gitops.md.
+    // new stack can exclude that only if its site has no `gitops` for that run.
     const options = {
       ...(parent && { parent }),
       dependsOn: ready.then(() => []),

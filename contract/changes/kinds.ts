@@ -206,7 +206,7 @@ export const CHANGE_KINDS = {
       "of a cluster are drained first.",
     note:
       "VMs restart only if the host reboots. A reboot that would cost a cluster its quorum is " +
-      "refused: [cluster.md](cluster.md#reboots-of-hypervisors).",
+      "refused: [cluster.md](cluster.md#reboots-of-hosts).",
   },
   hypervisor: {
     what: "a hypervisor is added or removed",

@@ -1,6 +1,6 @@
 /**
  * Predicts what Flux will do with the tree of the checkout, so that a preview can show it and
- * refuse an accidental loss of data: docs/flux-changes.md. Changes nothing.
+ * refuse an accidental loss of data: docs/gitops.md#what-flux-does-with-a-commit. Changes nothing.
  *
  * An example: a commit raises the image of the Deployment `web`, and removes the file of its
  * PersistentVolumeClaim `data`.

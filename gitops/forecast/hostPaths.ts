@@ -28,7 +28,7 @@ const WHAT = "has a path outside of all volumes and shares of the workers, so a 
 const REMEDY =
   "Use a path in a volume, such as /var/lib/NAME, or add a volume there. If a NixOS module " +
   `mounts the path, or its data may go, add the annotation ${CHECKED}: checked to the ` +
-  `object: ${DOCS}/flux-changes.md#refused-changes`;
+  `object: ${DOCS}/gitops.md#refused-changes`;
 
 /** The directories that outlive a restart of a worker. /etc is always a share. */
 export const lastingDirectories = (vms: readonly VmModel[]): string[] => [

@@ -103,7 +103,7 @@ export function warnOfPendingDeletion(draft: FluxDraft, found: JsonMap): void {
   // The finalizer of such an object protects its data, so nobody should be led to remove it.
   const remedy = isDataKind(ref)
     ? "The new one does not have its data"
-    : `If it stays, see ${DOCS}/status.md#an-object-that-stays-terminating`;
+    : `If it stays, see ${DOCS}/troubleshooting.md#an-object-that-stays-terminating`;
   const state = `${objectLabel(ref)} is Terminating, and ${effect} until it is gone`;
   const warning = `${[state, ...describeHolders(found)].join(". ")}\n  ${remedy}`;
   if (!draft.warnings.includes(warning)) draft.warnings.push(warning);

@@ -150,7 +150,7 @@ export function dataLossRefusal(draft: FluxDraft, delivery: GitDelivery): string
     ...lines,
     ...new Set([...accidents.map(({ remedy }) => remedy), ...draft.accidents.map(remedyOf)]),
     "To delete the data, remove these objects from the tree in a commit of its own: " +
-      `${DOCS}/flux-changes.md#refused-changes`,
+      `${DOCS}/gitops.md#refused-changes`,
   ].join("\n");
 }
 

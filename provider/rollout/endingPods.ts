@@ -1,6 +1,6 @@
 /**
  * Asks the cluster before pods end: would a PVC go with them, and would they come back? The plan
- * and the step ask the same questions. docs/cluster.md#pods-that-would-not-come-back has the rules.
+ * and the step ask the same questions. See docs/cluster.md#pods-that-would-not-come-back.
  */
 import { ProviderError, UnconfirmedLoss } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";

@@ -1,6 +1,6 @@
 /**
  * The most likely mistakes of a new user that a host shows: the preview says which host, what, and
- * how to mend it, as in docs/troubleshooting.md. Nothing is changed.
+ * how to mend it. Nothing is changed.
  */
 import { SecretValue } from "../../base/wire";
 import type { WireMap } from "../../base/wire";

@@ -188,7 +188,7 @@ soakDescribe("a cluster with Gitea and Flux", () => {
     await replace();
     await followRemedy(operator, {
       refused: site,
-      says: ["Flux would delete this object", "docs/gitops.md#the-manifests-of-flux"],
+      says: ["Flux would delete this object", "docs/gitops.md#upgrade-flux"],
       steps: [
         byHand(`git reset --hard HEAD^
           kubectl annotate --local -o yaml -f gitops/${MANIFESTS} ${KEEP}=disabled >~/kept

@@ -18,7 +18,6 @@ import {
   section,
 } from "../documents";
 import { firstSite } from "../firstRepository";
-import { mistakes } from "../troubleshooting";
 import { parseCommandLine } from "./cli/commandLine";
 import { siteKeys } from "./site/keys";
 
@@ -155,9 +154,7 @@ describe.each(PAGES)("%s", (page) => {
   });
 
   test("names commands and options in its text that there are", async () => {
-    const messages = mistakes().flatMap(({ excerpts }) => excerpts);
     const named = inlineCode(text)
-      .filter((code) => !messages.includes(code))
       .map((code) => code.replace(/^npx /, "").split(" "))
       .filter(([program, command]) => program === "pulumi-microvm" && command !== undefined);
     for (const [, ...words] of named) await parseCommandLine(words);

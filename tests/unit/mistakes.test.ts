@@ -1,11 +1,12 @@
-/** The most likely mistakes of a new user, and docs/troubleshooting.md, which quotes them. */
+/** The most likely mistakes of a new user, and their messages. */
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { missingFlakeMessage } from "../../evaluation/evaluate";
 import { withNixHint } from "../../evaluation/hint";
 import { siteArgs } from "../../components/program";
-import { documented, mistakes } from "../troubleshooting";
+import { section } from "../documents";
+import { MISTAKES, documented } from "../troubleshooting";
 import { SITE, faultsOf } from "./site/cases";
 
 const TESTS = join(__dirname, "..");
@@ -19,20 +20,20 @@ function tests(): string {
   return texts.join("\n");
 }
 
-describe("docs/troubleshooting.md", () => {
-  const all = mistakes();
+test("some test produces the message of each mistake", () => {
+  const calls = tests().matchAll(/documented\(\s*"([^"]+)"(?:, (\d))?/g);
+  const used = new Set([...calls].map(([, name = "", nth = "0"]) => `${name} ${nth}`));
+  const needed = Object.entries(MISTAKES).flatMap(([name, excerpts]) =>
+    excerpts.map((_, nth) => `${name} ${nth}`),
+  );
+  expect(needed.filter((one) => !used.has(one))).toEqual([]);
+});
 
-  test("has each mistake once", () => {
-    expect(all).toHaveLength(41);
-    expect(new Set(all.map(({ name }) => name)).size).toBe(41);
-  });
-
-  test("has only messages that some test produces", () => {
-    const calls = tests().matchAll(/documented\(\s*"([^"]+)"(?:, (\d))?/g);
-    const used = new Set([...calls].map(([, name = "", nth = "0"]) => `${name} ${nth}`));
-    const needed = all.flatMap(({ name, excerpts }) => excerpts.map((_, nth) => `${name} ${nth}`));
-    expect(needed.filter((one) => !used.has(one))).toEqual([]);
-  });
+test("the manual's table of Pulumi's errors has only such messages", () => {
+  const table = section("docs/troubleshooting.md", "Errors of Pulumi itself");
+  const quoted = [...table.matchAll(/^\| `(.*?)` \|/gm)].map(([, message]) => message);
+  expect(quoted).not.toEqual([]);
+  expect(Object.values(MISTAKES).flat()).toEqual(expect.arrayContaining(quoted));
 });
 
 test.each<[RegExp, (site: string) => string, string]>([

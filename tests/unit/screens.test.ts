@@ -12,7 +12,7 @@ const PAGES = [
   "getting-started",
   "operations",
   "recovery",
-  "status",
+  "troubleshooting",
   "volumes",
 ];
 
@@ -59,8 +59,8 @@ test.each([
 test("another output fails, and so does a screen that the page lacks", () => {
   const environment = jest.replaceProperty(process, "env", {});
   try {
-    expect(() => expectScreen("docs/status.md", "healthy", "other")).toThrow("other");
-    expect(() => expectScreen("docs/status.md", "none", "")).toThrow("has no screen none");
+    expect(() => expectScreen("docs/troubleshooting.md", "healthy", "other")).toThrow("other");
+    expect(() => expectScreen("docs/troubleshooting.md", "none", "")).toThrow("has no screen none");
   } finally {
     environment.restore();
   }

@@ -14,7 +14,7 @@ const JSON_KEYS: Readonly<Record<string, string>> = {
     "`errors` and `warnings`, each with `message`. An error of the site also has `file`, and " +
     "`line` and `column` if they are known",
   doctor: "`findings`, each with `where`, `what` and `remedy`",
-  status: "[the observations and the findings](status.md#json)",
+  status: "[the observations and the findings](troubleshooting.md#json)",
   preview: "the content of `preview.json`",
   drift:
     "`stack`, the changed resources as `drift`, and `findings` as `status` does. `isWhole` is " +

@@ -1,4 +1,4 @@
-/** What the loss of each hypervisor would cost: docs/cluster.md#the-loss-of-a-hypervisor. Pure. */
+/** What the loss of each hypervisor would cost. Pure. */
 import { isController, isWorker } from "../../../contract/names";
 import type { DailyCheck } from "../../../observation/claimBackups";
 import type { ClusterBackupsSeen } from "../../../observation/data";

@@ -40,7 +40,7 @@ export function findStuckDeletions({ apps }: ObservedStack): StackFinding[] {
   ];
 }
 
-const GUIDE = `${DOCS}/status.md#an-object-that-stays-terminating`;
+const GUIDE = `${DOCS}/troubleshooting.md#an-object-that-stays-terminating`;
 
 function judgeNamespace({ name, cause }: TerminatingObject): StackFinding {
   return asWarning(

@@ -99,7 +99,7 @@ async function lossOfFlux(
       `${lost.metadata.name} any more. Nothing is pushed: Flux would delete this object, and ` +
       "with it Flux itself or everything that it manages",
     "Put the manifests of Flux back below the path of the root Kustomization: " +
-      `${DOCS}/gitops.md#the-manifests-of-flux`,
+      `${DOCS}/gitops.md#upgrade-flux`,
   );
 }
 

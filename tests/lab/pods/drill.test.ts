@@ -267,7 +267,7 @@ test("on a healthy site, recover changes nothing", async () => {
 test("status shows a healthy site", async () => {
   // Flux or a pod can be busy for a moment.
   await until("the screen of the manual", 90, async () => {
-    expectScreen("docs/status.md", "healthy", await resultOf("status"));
+    expectScreen("docs/troubleshooting.md", "healthy", await resultOf("status"));
     return true;
   });
 });
@@ -368,7 +368,7 @@ test("the controller's host dies: one edit and one command bring all back", asyn
   expect(await inWiki("cat /data/text")).toBe("first page");
 
   const [plan = ""] = /^hv2 counts as lost[^]*?\n( .*\n)+/m.exec(text) ?? [];
-  expectScreen("docs/status.md", "dead-host", status.slice(status.search(/^fault /m)));
+  expectScreen("docs/troubleshooting.md", "dead-host", status.slice(status.search(/^fault /m)));
   expectScreen("docs/recovery.md", "recover-plan", plan);
   expectScreen("docs/recovery.md", "recover-result", text.slice(text.search(/^\w+ is recovered/m)));
 });

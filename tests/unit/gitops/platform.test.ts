@@ -289,7 +289,7 @@ describe("Rook without the chart of its CSI drivers", () => {
   test("is a warning since 1.20", async () => {
     expect(await warningsFor([stated("rook-ceph", "v1.20.0")], ["rook-ceph"])).toEqual([
       "gitops.seeds.rookCeph: rook-ceph v1.20.0 has no CSI drivers, so pods get no volumes of " +
-        `Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#installation-order`,
+        `Ceph; add the chart ceph-csi-drivers: ${DOCS}/gitops.md#ceph`,
     ]);
     expect(await warningsFor([stated("rook-ceph", "v1.19.5")])).toEqual([]);
   });

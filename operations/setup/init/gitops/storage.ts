@@ -47,6 +47,8 @@ export function requireSameStorage(
   if (storage === undefined || storage === present) return;
   failUsage(
     `${siteFile} already has the storage ${present}, and --storage does not change it`,
-    `Omit --storage. For a change by hand, see ${DOCS}/gitops.md#ceph.`,
+    present === "local"
+      ? `Omit --storage, and add Ceph by hand: ${DOCS}/gitops.md#add-ceph-when-a-third-host-arrives`
+      : "Omit --storage. Beside Ceph, a PVC is local unless it names the class ceph-block.",
   );
 }

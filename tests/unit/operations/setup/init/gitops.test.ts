@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
-import { parseAllDocuments, parseDocument } from "yaml";
+import { parse, parseAllDocuments, parseDocument } from "yaml";
 import type { SurveyAnswer } from "../../../../../operations/setup/init/facts";
 import type { Hop } from "../../../../../operations/setup/init/ssh";
 import { vmHostWants } from "../../../../../components/vmInputs";
@@ -34,6 +34,7 @@ import type { SiteModel } from "../../../../../site/model";
 import { makeOwnershipRecord } from "../../../../../base/ownership";
 import { findClaimConflicts } from "../../../../../provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../../site/load";
+import { blocks, overlaid, section } from "../../../../documents";
 import { LOCK } from "../../../../setUpPrograms";
 import { convertToModule, pasteEntries } from "../../../../siteModules";
 import { parseCommandLine } from "../../../cli/commandLine";
@@ -238,6 +239,43 @@ describe("the storage", () => {
     expect((await init("1", "--yes", "--storage=ceph")).out).toContain("Ceph: 1 replica");
     expect(hasCeph()).toBe(true);
     expect((await init("1", "--yes", "--storage=ceph")).failure).toBeUndefined();
+  });
+
+  test("becomes Ceph on a third host by the steps of the manual", async () => {
+    const SITE = "site/stacks/prod.yaml";
+    const storage = () => ({
+      volumes: volumes(),
+      addOn: site().gitOps?.seeds.find(({ name }) => name === "rookCeph"),
+      addOns: read(ADD_ONS),
+      rook: rook(),
+    });
+    await flux("1", "2");
+    expect((await init("3", "--add", "--yes")).failure).toBeUndefined();
+    expect((await flux("1", "2", "3", "--storage=ceph")).failure).toHaveProperty(
+      "remedy",
+      expect.stringContaining("gitops.md#add-ceph-when-a-third-host-arrives"),
+    );
+
+    const steps = section("docs/gitops.md", "Add Ceph when a third host arrives");
+    const [disk = "", cephSpec = "", addOn = ""] = blocks(steps, "yaml");
+    const disks = ["kw1", "kw2", "kw3"].map((worker) => disk.replace("kw1", worker));
+    put(SITE, [...disks, addOn].reduce(overlaid, read(SITE)));
+    change(ROOK, /replicated:\n.*\n.*requireSafe.*/g, "replicated: { size: 3 }");
+    const documents = parseAllDocuments(read(ROOK));
+    for (const [key, value] of Object.entries(parse(cephSpec) as object)) {
+      documents.at(-1)?.setIn(["spec", "values", "cephClusterSpec", key], value);
+    }
+    put(ROOK, documents.join(""));
+    change(ADD_ONS, "# - rook-ceph.yaml", "- rook-ceph.yaml");
+    const byHand = storage();
+
+    rmSync(place("site"), { recursive: true });
+    expect((await flux("1", "2", "3", "--storage=ceph")).failure).toBeUndefined();
+    expect(byHand).toEqual(storage());
+    expect((await flux("1", "--storage=local")).failure).toHaveProperty(
+      "remedy",
+      expect.stringContaining("Beside Ceph"),
+    );
   });
 
   test("can be local on hosts that would get Ceph, and Flux stays", async () => {
