@@ -14,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
 import { parse, parseAllDocuments, parseDocument } from "yaml";
+import { z } from "zod";
 import type { SurveyAnswer } from "../../../../../operations/setup/init/facts";
 import type { Hop } from "../../../../../operations/setup/init/ssh";
 import { vmHostWants } from "../../../../../components/vmInputs";
@@ -262,7 +263,7 @@ describe("the storage", () => {
     put(SITE, [...disks, addOn].reduce(overlaid, read(SITE)));
     change(ROOK, /replicated:\n.*\n.*requireSafe.*/g, "replicated: { size: 3 }");
     const documents = parseAllDocuments(read(ROOK));
-    for (const [key, value] of Object.entries(parse(cephSpec) as object)) {
+    for (const [key, value] of Object.entries(z.looseObject({}).parse(parse(cephSpec)))) {
       documents.at(-1)?.setIn(["spec", "values", "cephClusterSpec", key], value);
     }
     put(ROOK, documents.join(""));
