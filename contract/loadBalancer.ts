@@ -25,7 +25,7 @@ export const IP_POOL_SETTING = "LOAD_BALANCER_BLOCKS";
 export const STOPPING = "pulumi-microvm/stopping";
 
 /**
- * Cilium's values for announcements. docs/networks.md explains the times. Each node asks the API
+ * Cilium's values for announcements. docs/hosts.md explains the times. Each node asks the API
  * once in each retry period for each Service, so the default limit of 10 requests a second is too
  * low.
  */

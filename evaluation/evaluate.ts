@@ -1,5 +1,5 @@
 /**
- * Evaluates the output `pulumiMicrovm` of the site's flake (docs/nixos.md), and caches each system
+ * Evaluates the output `pulumiMicrovm` of the site's flake (docs/hosts.md), and caches each system
  * until something that it has read changes.
  *
  * An example: the module kw1.nix imports extra.nix if that exists.

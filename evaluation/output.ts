@@ -1,4 +1,4 @@
-/** The flake's output `pulumiMicrovm`, version 1: docs/nixos.md#the-flake-output. Pure. */
+/** The flake's output `pulumiMicrovm`, version 1: docs/hosts.md#the-flake-output. Pure. */
 import { z } from "zod";
 import { DOCS } from "../contract/manual";
 import { nixosAccessSchema } from "../contract/resources/systemAccess";
@@ -70,7 +70,7 @@ export function parseFlakeOutput(json: unknown): FlakeOutput | { fault: string }
   const faults = parsed.error.issues.map((issue) => `${issue.path.join(".")}: ${issue.message}`);
   return {
     fault:
-      `its output ${FLAKE_OUTPUT} is not as documented in ${DOCS}/nixos.md#the-flake-output:\n  ` +
+      `its output ${FLAKE_OUTPUT} is not as documented in ${DOCS}/hosts.md#the-flake-output:\n  ` +
       faults.join("\n  "),
   };
 }

@@ -3,7 +3,7 @@
 # An example: three hypervisors behind a bastion, three controllers, three workers with disks for
 # Ceph. site.schema.json describes the keys; editors show it. docs/site-file.md has the same list.
 
-# Your flake, with the output `pulumiMicrovm` and the input `site`: docs/nixos.md.
+# Your flake, with the output `pulumiMicrovm` and the input `site`: docs/hosts.md.
 flake: git+ssh://git@git.example.org/platform/cluster.git
 
 ssh:

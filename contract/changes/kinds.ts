@@ -130,7 +130,7 @@ export const CHANGE_KINDS = {
     note:
       "VMs without network.cidr use its prefix, so only a change of the prefix affects VMs. If " +
       "the site manages the system of the host, a new address requires two runs: " +
-      "[nixos.md](nixos.md#a-new-address-of-a-hypervisor).",
+      "[hosts.md](hosts.md#change-the-address-of-a-host).",
   },
   card: {
     what: "the named network of a VM, or the kind or the bridge of that network",

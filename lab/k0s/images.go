@@ -25,7 +25,7 @@ type image struct {
 	variables []string
 }
 
-// gnuPrograms are those that docs/moving-files.md runs in Debian's image.
+// gnuPrograms are those that docs/apps.md runs to move files, in Debian's image.
 var gnuPrograms = strings.Fields("bash df find grep ls sh sha256sum sleep sort sync tar")
 
 // labImages has the images by the last two parts of their names. Each exists with every tag.

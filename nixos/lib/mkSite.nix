@@ -3,7 +3,7 @@
 #
 # nixpkgs, microvm, k0s-nix  the user's flake inputs; k0s-nix is required if a machine has a role
 # site                       the flake input `site`, a directory with site.json and hosts.json
-# modules                    the user's modules, see docs/nixos.md
+# modules                    the user's modules, see docs/hosts.md
 # system                     the platform of machines that do not set nixpkgs.hostPlatform
 # specialArgs                as in nixosSystem
 {

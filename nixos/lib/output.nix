@@ -1,4 +1,4 @@
-# Builds the output `pulumiMicrovm` (docs/nixos.md#the-flake-output) from evaluated systems.
+# Builds the output `pulumiMicrovm` (docs/hosts.md#the-flake-output) from evaluated systems.
 #
 # buildRunner  microvm.nix's lib.buildRunner
 { buildRunner }:

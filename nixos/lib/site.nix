@@ -3,7 +3,7 @@
 #
 # site     the parsed site.json, as site/siteJson.ts writes it
 # hosts    the parsed hosts.json: more values for the argument `hypervisor`. They set no option
-# modules  the user's modules, see docs/nixos.md
+# modules  the user's modules, see docs/hosts.md
 # parts    our modules and the modules of the user's inputs: guest, bridge, networks,
 #          virtualization, k0s-node, microvm, host, k0s (null without k0s-nix)
 {

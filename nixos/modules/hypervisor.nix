@@ -1,6 +1,6 @@
 # Makes a hypervisor of a host that keeps its own configuration, with or without flakes. Import it
 # beside nixos-modules/host of microvm.nix, and set `microvm-bridge` or `microvm-networks`:
-# docs/nixos.md#hypervisor.
+# docs/hosts.md#a-host-that-keeps-its-own-configuration.
 #
 # The configuration may still describe the card that becomes a port of the bridge. Its addresses and
 # routes then move to the bridge.

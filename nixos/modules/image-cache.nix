@@ -1,5 +1,5 @@
 # The part of virtualization that runs Distribution as a pull-through cache of container images:
-# docs/images.md#a-cache-on-a-hypervisor.
+# docs/apps.md#a-cache-on-a-host.
 #
 # Each registry has its own process and port. A shared one would answer for quay.io/a/b with
 # docker.io/a/b.

@@ -1,4 +1,4 @@
-# The part of k0s-node that gives containerd mirrors of registries: docs/images.md#mirrors.
+# The part of k0s-node that gives containerd mirrors of registries: docs/apps.md#mirrors.
 { config, lib, ... }:
 let
   inherit (builtins) attrNames filter match;
@@ -8,7 +8,7 @@ let
   node = config.networking.hostName;
   registries = attrNames cfg.mirrors;
 
-  # containerd takes only one directory. The example of docs/nixos.md uses the same one.
+  # containerd takes only one directory. examples/recipes/own-mirror.nix uses the same one.
   directory = "k0s/containerd.d/certs.d";
   hostsFile = registry: "${directory}/${registry}/hosts.toml";
 

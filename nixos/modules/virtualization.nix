@@ -21,7 +21,7 @@ let
   cfg = config.microvm-virtualization;
   hasHost = options ? microvm && options.microvm ? host;
   records = "/var/lib/pulumi-microvm/autostart";
-  # The provider's own scripts; docs/nixos.md#virtualization describes them.
+  # The provider's own scripts; docs/hosts.md describes them.
   scriptOf = import ../lib/scripts.nix { inherit lib; };
   memoryAtStart = scriptOf "memory-at-start";
   awaitStop = scriptOf "await-stop";

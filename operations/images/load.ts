@@ -139,7 +139,7 @@ async function requireRoom(load: Load, bytes: number): Promise<void> {
   throw new CliError(
     `${load.source.name} needs at least ${formatRoundedSize(neededMiB)}, but ${list(full)}`,
     EXIT.failed,
-    `Enlarge the volume of /var in the site, or remove images: ${DOCS}/images.md#remove-an-image`,
+    `Enlarge the volume of /var in the site, or remove images: ${DOCS}/apps.md#remove-an-image`,
   );
 }
 

@@ -74,7 +74,7 @@ export const NAMED_NETWORK_KEYS = {
 };
 
 export const namedNetworkSchema = section(NAMED_NETWORK_KEYS).describe(
-  "A network for VMs: [networks.md](networks.md).",
+  "A network for VMs: [hosts.md](hosts.md#networks).",
 );
 
 /** The keys of `networks.NAME` of a hypervisor. */

@@ -89,7 +89,7 @@ test("the error of a rollback says how to change the address of the host", async
   };
   const { message } = await failure(provider.create("NixosSystem", await wanted()));
   expect(message).toContain(`The host rolled back to ${A}`);
-  expect(message).toContain("docs/nixos.md#a-new-address-of-a-hypervisor");
+  expect(message).toContain("docs/hosts.md#change-the-address-of-a-host");
 });
 
 test.each<[string, "late"[]]>([

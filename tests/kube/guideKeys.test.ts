@@ -49,7 +49,19 @@ test("sops reads the secret of the first app, but only with the guide's variable
 test("the token for HTTPS is encrypted under the name that the Issuer reads", () => {
   sh(blockWith("apps", "", "sops --encrypt"));
   expect(sh("cat gitops/apps/dns.sops.yaml")).toContain("token: ENC[");
-  expect(read("docs/apps.md")).toContain("apiTokenSecretRef: { name: dns, key: token }");
+  expect(read("examples/recipes/gateway.yaml")).toContain(
+    "apiTokenSecretRef: { name: dns, key: token }",
+  );
+});
+
+test("the login of a registry is encrypted, in a Secret of the type that the kubelet reads", () => {
+  const login = blockWith("apps", "json", "auths");
+  sh(`cat >~/registry.json <<'END'\n${login}END`, blockWith("apps", "sh", "dockerconfigjson"));
+  const file = "gitops/apps/registry.sops.yaml";
+  expect(sh(`cat ${file}`)).toContain(".dockerconfigjson: ENC[");
+  const secret = sh(`SOPS_AGE_KEY_FILE=${KEY} sops -d ${file}`);
+  expect(secret).toContain(`.dockerconfigjson: ${btoa(login)}`);
+  expect(secret).toContain("type: kubernetes.io/dockerconfigjson");
 });
 
 test("a new machine gets the key back, for sops and for a restore", () => {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { withTree } from "../../gitops/tree/tree";
 import { EVERY_PAGE, blocks, read, section } from "../documents";
 import { firstSite, followEdits } from "../firstRepository";
+import { sectionWithRecipes } from "../recipes";
 import { parseSite } from "../siteFiles";
 import { saidAbout } from "./gitops/layouts";
 import { removeTrees, simplePrograms, siteTree } from "./gitops/simpleTree";
@@ -14,7 +15,7 @@ const PATH = "gitops/clusters/prod";
 
 /** Returns the site, and the objects by `KIND NAME`. The preview must have nothing to say. */
 async function follow(title: string, root = siteTree("templates/site")) {
-  const text = read("docs/getting-started.md") + section("docs/apps.md", title);
+  const text = read("docs/getting-started.md") + sectionWithRecipes("docs/apps.md", title);
   const site = parseSite(followEdits(text, root, firstSite()), "stacks/prod.yaml");
   const settings = site.gitOps?.settings ?? {};
   const more = { site, tree: { directory: root, path: PATH }, settings };
@@ -68,11 +69,12 @@ test("the ingress answers on each worker, and an upgrade renews its CRDs", async
   });
 });
 
-test("one page installs Envoy Gateway, in a version for the template's Kubernetes", () => {
+test("one recipe installs Envoy Gateway, in a version for the template's Kubernetes", () => {
   // From the conformance tests of that release: .github/workflows/build_and_test.yaml.
   const supported: Record<string, string[]> = { "1.10": ["1.34", "1.35", "1.36", "1.37"] };
   const chart = /chart: gateway-helm,?\s+version: v(\d+\.\d+)/;
-  const versions = EVERY_PAGE.flatMap((page) => chart.exec(read(page))?.[1] ?? []);
+  const files = [...EVERY_PAGE, "examples/recipes/envoy-gateway.yaml"];
+  const versions = files.flatMap((file) => chart.exec(read(file))?.[1] ?? []);
   const kubernetes = /k0sVersion: "(.*)"/.exec(firstSite())?.[1];
   expect(versions.map((one) => supported[one])).toEqual([expect.arrayContaining([kubernetes])]);
 });
@@ -117,7 +119,7 @@ test("a pod with fsGroup changes no file of the NAS", async () => {
 
 test("the pod on the IoT VLAN has its worker's network, and Cilium passes the tag", async () => {
   const title = "A pod on the IoT VLAN";
-  const text = section("docs/apps.md", title);
+  const text = sectionWithRecipes("docs/apps.md", title);
   const [diff = ""] = blocks(text, "diff");
   const before = diff.replaceAll(/^\+.*\n|^ /gm, "");
   const after = diff.replaceAll(/^./gm, "");

@@ -68,9 +68,9 @@ export function variants(): Site {
   const modules = `
     machines.both = [
       { ${block("docs/recovery.md", "nix", "quota-backend-bytes")} }
-      ${block("docs/nixos.md", "nix", "containerd.d")}
+      ${read("examples/recipes/own-mirror.nix")}
     ];
-    machines.kq35 = ${block("docs/nixos.md", "nix", "q35")};
+    machines.kq35 = ${read("examples/recipes/q35.nix")};
     machines.cloud-hypervisor = {
       microvm.hypervisor = "cloud-hypervisor";
       services.userborn.enable = true;

@@ -1,5 +1,5 @@
 # The named networks of a hypervisor, its bonds, and an uplink that is more than one IPv4 address on
-# the bridge of the LAN. `lib.mkSite` sets the options from the site: docs/networks.md.
+# the bridge of the LAN. `lib.mkSite` sets the options from the site: docs/hosts.md#networks.
 {
   config,
   lib,

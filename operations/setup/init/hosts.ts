@@ -169,7 +169,7 @@ export function hostSetupWarnings(
       "has a keyboard layout that init cannot copy. Add your settings of console and " +
         `services.xserver.xkb to hypervisors/${name}.nix.`,
     link.mtu < 1500 &&
-      `has an MTU of ${link.mtu}. Set it for the VMs too: see microvm-bridge in ${DOCS}/nixos.md.`,
+      `has an MTU of ${link.mtu}. Set it for the VMs too: see ${DOCS}/hosts.md#the-bridge.`,
   ];
   return warnings.flatMap((text) => (text === false ? [] : [`${name} ${text}`]));
 }

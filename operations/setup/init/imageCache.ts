@@ -31,7 +31,7 @@ export function imageCacheProposal({ vms, hypervisors, cluster }: SiteModel): st
     `Each temporary cluster downloads its images again. ` +
       `For a cache, add to the configuration of ${host.name}:`,
     indentLines([`microvm-virtualization.imageCache.address = "${address}";`]),
-    `Then add this below cluster in the site. See ${DOCS}/images.md`,
+    `Then add this below cluster in the site. See ${DOCS}/apps.md#a-cache-on-a-host`,
     indentLines(["mirrors:", ...mirrors]),
   ].join("\n");
 }

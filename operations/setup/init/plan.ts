@@ -104,7 +104,7 @@ export const takenAddresses = (
 export const NO_RANGE =
   "Services of the type LoadBalancer get no address, because init found no free private one in " +
   "the workers' network. Set cluster.loadBalancer.range: " +
-  `${DOCS}/networks.md#addresses-for-services.`;
+  `${DOCS}/hosts.md#addresses-for-services.`;
 
 /** Gives the VMs their addresses, and a new cluster in the LAN a range for its Services. */
 export async function assignAddresses(
@@ -296,7 +296,7 @@ export function notesOf(
       hasProject &&
         facts.platform === NIX_PLATFORMS.arm &&
         `${name} has ARM processors. Give its VMs that platform: in ${PLATFORM_NIX_FILE} if the ` +
-          `repository has it, else as ${DOCS}/nixos.md describes.`,
+          `repository has it, else as ${DOCS}/hosts.md describes.`,
     ]),
     site === undefined &&
       flags.cluster !== false &&

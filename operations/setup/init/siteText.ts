@@ -50,7 +50,7 @@ const HEAD =
   "# The hypervisors and VMs of this stack. Edit it, then run `npx pulumi-microvm up`.\n";
 
 const IMPORT_COMMENTS = {
-  networks: `The other networks of the VMs, as the hosts have them. See ${DOCS}/networks.md.`,
+  networks: `The other networks of the VMs, as the hosts have them. See ${DOCS}/hosts.md#networks.`,
   gitops: "The cluster has a pod network, and your Flux continues to manage the add-ons.",
   vms:
     "As they run. Without import: true, a VM restarts once, with the system of this site.\n" +

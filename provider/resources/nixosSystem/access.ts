@@ -1,4 +1,4 @@
-/** Refuses a switch after which the provider could not log in: docs/nixos.md#no-lock-out. */
+/** Refuses a switch after which the provider could not log in: docs/hosts.md. */
 import type { SystemAccess } from "../../../contract/resources/systemAccess";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";

@@ -63,7 +63,7 @@ function lostAddress(network: SystemNetwork, session: Session): HostFinding | un
     remedy:
       (isIPv6(address) ? "Use" : `Set hostIp to ${address} with its prefix length, or use`) +
       ` another card as nic, or ${keep} To change the address, see ` +
-      `${DOCS}/nixos.md#a-new-address-of-a-hypervisor.`,
+      `${DOCS}/hosts.md#change-the-address-of-a-host.`,
   };
 }
 

@@ -111,7 +111,7 @@ async function outcome(task: SystemSwitchTask, cause: string): Promise<HostFacts
         "operation",
         `${what}. The host rolled back to ${facts.system.current}`,
         "The new system must accept a login at the same address. To change the address, see " +
-          `${DOCS}/nixos.md#a-new-address-of-a-hypervisor.`,
+          `${DOCS}/hosts.md#change-the-address-of-a-host.`,
       );
     }
     const last = typeof facts === "string" ? facts : "it still rolls back";

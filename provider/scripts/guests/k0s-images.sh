@@ -19,7 +19,7 @@ run_ctr() {
     *'no space left on device'*)
       remedy="Enlarge its volume in the site, or remove images:"
       fail operation "the disk of $k0s_data is full" \
-        "$remedy node_modules/pulumi-microvm/docs/images.md#remove-an-image"
+        "$remedy node_modules/pulumi-microvm/docs/apps.md#remove-an-image"
       ;;
   esac
   fail operation "containerd did not $attempt: $(printf '%s\n' "$printed" | tail -n 1)" \

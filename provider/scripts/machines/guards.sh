@@ -36,7 +36,7 @@ require_hold_condition() {
   printf '%s\n' "$answer" | grep -Fq '/held/' || fail operation \
     "microvm@$p_vm.service has no condition that prevents a start while its images change" \
     "Import this version's nixosModules.virtualization on the host \
-(node_modules/pulumi-microvm/docs/nixos.md)."
+(node_modules/pulumi-microvm/docs/hosts.md)."
 }
 
 # A host with its own configuration may import an older module, which lacks them.

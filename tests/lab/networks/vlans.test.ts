@@ -16,7 +16,8 @@ import { cacheDirectory, checkout } from "../../../lab/paths";
 import { siteFilesForNix } from "../../../site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import type { Changes } from "../../unit/site/network/site";
-import { blocks, inlineCode, section } from "../../documents";
+import { blocks, inlineCode } from "../../documents";
+import { sectionWithRecipes } from "../../recipes";
 import { soakTest } from "../../selection";
 
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-vlans-"));
@@ -157,7 +158,7 @@ const WORKER_IN_LAN: Changes = {
 };
 
 soakTest("a worker with the manual's module has mDNS in the IoT VLAN, and is closed", async () => {
-  const recipe = section("docs/apps.md", "A pod on the IoT VLAN");
+  const recipe = sectionWithRecipes("docs/apps.md", "A pod on the IoT VLAN");
   const guest = blocks(recipe, "nix").join("").replace("198.51.100.", "198.19.30.");
   const rule = inlineCode(recipe).find((code) => code.startsWith("iifname")) ?? "";
   const site = { ...WORKER_IN_LAN, "vms.web": undefined };

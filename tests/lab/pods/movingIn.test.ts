@@ -1,5 +1,5 @@
 /**
- * Follows docs/moving-files.md and docs/backups.md with their own commands: files move
+ * Follows docs/apps.md and docs/backups.md with their own commands: files move
  * into a PVC, to a REST server, back into a new volume, and out of the cluster. hv1 plays both the
  * old machine and the server. The tests build on each other.
  */
@@ -17,7 +17,7 @@ import { reinstallHosts } from "../losses";
 import { PING_URL, PodSite, countPings, manifests } from "./podSite";
 import { REST_HOST, installRestServer, onRestHost, switchRestServer } from "./restServer";
 
-const FILES = "docs/moving-files.md";
+const FILES = "docs/apps.md";
 const SERVER = "docs/backups.md";
 const WORKER_MIB = 192;
 const FILM_MIB = 320;
@@ -82,7 +82,7 @@ const inOldDirectory = (script: string): Promise<string> =>
 
 async function stopAppAndStartHelper(): Promise<void> {
   const title = "Stop the app, and start a helper";
-  site.addApp("mover", recipe(FILES, title, "yaml")[0]);
+  site.addApp("mover", read("examples/recipes/mover.yaml"));
   // The recipe makes the commit.
   site.gitOps.git("reset", "HEAD^");
   await run(recipe(FILES, title)[0]);
@@ -166,7 +166,7 @@ describe("files move into a PVC", () => {
     // As on a new volume of Ceph.
     await inPod("mover", "mkdir lost+found");
     await expectStreamed(COPY_IN);
-    expectScreen("docs/moving-files.md", "verified", await expectStreamed(VERIFY));
+    expectScreen("docs/apps.md", "verified", await expectStreamed(VERIFY));
     expect(await inPod("mover", STAT)).toBe(await inOldDirectory(STAT));
     expect(await inPod("mover", "stat -c %b sparse")).toBe("0");
   });

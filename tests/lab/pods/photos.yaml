@@ -1,4 +1,4 @@
-# The app of docs/moving-files.md. It is new, and not root.
+# The app of docs/apps.md#move-files-into-and-out-of-a-pvc. It is new, and not root.
 apiVersion: v1
 kind: Namespace
 metadata: { name: photos }

@@ -1,11 +1,11 @@
 /** The mirrors of k0s-node, and the image cache of virtualization. */
 import { IMAGE_CACHE_PORTS } from "../../../operations/setup/init/imageCache";
-import { blocks, read, section } from "../../documents";
+import { read } from "../../documents";
 import { complaint, edited, evaluate } from "../nix";
 
 describe("mirrors", () => {
   const MIRRORS = "{ docker.io: http://a, quay.io: [https://z/v2/quay, https://b/quay] }";
-  const SNIPPET = /```nix\n([^`]*containerd\.d[^`]*)```/.exec(read("docs/nixos.md"))?.[1];
+  const SNIPPET = read("examples/recipes/own-mirror.nix");
   const hosts = (registry: string): string =>
     `c.environment.etc."k0s/containerd.d/certs.d/${registry}/hosts.toml".text`;
   const ofWorker = (expression: string, module = "{ }"): unknown =>
@@ -33,8 +33,8 @@ describe("mirrors", () => {
   });
 
   test("accept the manual's CA of a registry, which is where containerd looks for it", () => {
-    const [lines = ""] = blocks(section("docs/images.md", "A registry with its own CA"), "nix");
-    const module = `{ ${lines.replace("builtins.readFile ./registry-ca.crt", '"PEM"')} }`;
+    const recipe = read("examples/recipes/registry-ca.nix");
+    const module = recipe.replace("builtins.readFile ./registry-ca.crt", '"PEM"');
     const file = (path: string): string => `c.environment.etc."k0s/containerd.d/${path}".text`;
     const isSame = `(${file("registry-ca.toml")} == ${file("pulumi-microvm-mirrors.toml")})`;
     const ca = file("certs.d/registry.example.org:5000/ca.crt");

@@ -117,7 +117,7 @@ describe("virtualization", () => {
     );
     const head = lab.slice(lab.indexOf("[Unit]"), lab.indexOf("[Service]"));
     expect(head.split("\n")).toContain(`ConditionDirectoryNotEmpty=${condition}`);
-    const documented = readFileSync(join(checkout, "docs/nixos.md"), "utf8");
+    const documented = readFileSync(join(checkout, "docs/hosts.md"), "utf8");
     expect(documented).toContain(`ConditionDirectoryNotEmpty=${condition}`);
   });
 

@@ -66,7 +66,7 @@ soakDescribe("a hypervisor", () => {
       };
       await followRemedy(operator, {
         refused: withAddresses("next", NEW),
-        says: [`reaches the host at ${OLD}`, "docs/nixos.md#a-new-address-of-a-hypervisor"],
+        says: [`reaches the host at ${OLD}`, "docs/hosts.md#change-the-address-of-a-host"],
         steps: [withAddresses("both", OLD, NEW), move, { ...withAddresses("next", NEW), host }],
       }).finally(() => ssh.stop());
       expect(box.running().current).toMatch(/-next$/);

@@ -5,6 +5,7 @@ import { parseSiteWithWarnings } from "../../../site/load";
 import type { SiteModel } from "../../../site/model";
 import { section } from "../../documents";
 import { firstSite, followEdits } from "../../firstRepository";
+import { sectionWithRecipes } from "../../recipes";
 import { devSite } from "../site/copies/site";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, siteTree, treeOf } from "./simpleTree";
@@ -60,7 +61,7 @@ test("the recipe for NFS keeps the export from a temporary cluster", async () =>
   const root = siteTree("templates/site");
   const place = (path: string): string => join(root, "gitops", path);
   cpSync(place("infrastructure"), place("infrastructure-dev"), { recursive: true });
-  followEdits(section("docs/apps.md", "NFS from a NAS"), root, "");
+  followEdits(sectionWithRecipes("docs/apps.md", "NFS from a NAS"), root, "");
   followEdits(section("docs/ci-and-state.md", "Storage on a NAS"), root, "");
   const tree = { directory: root, path: "gitops/clusters/prod" };
   const more = { site: temporary, tree, settings: permanent.gitOps?.settings ?? {} };

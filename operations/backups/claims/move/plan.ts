@@ -164,7 +164,7 @@ function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string 
   throw new ProviderError(
     "input",
     `${title} cannot move: it names its volume, or that is no directory of a provisioner`,
-    `Copy its files into a new PVC: ${DOCS}/moving-files.md`,
+    `Copy its files into a new PVC: ${DOCS}/apps.md#move-files-into-and-out-of-a-pvc`,
   );
 }
 

@@ -225,7 +225,7 @@ function cardNotes(
   return [
     card.link === undefined &&
       `${host.name} does not show the bridge of ${name}, so the site puts it on ` +
-        `${host.uplink.bridge}. If that is wrong, give it a network: ${DOCS}/networks.md.`,
+        `${host.uplink.bridge}. If that is wrong, give it a network: ${DOCS}/hosts.md#networks.`,
     !guest.addresses.map(ipOfCidr).includes(card.ip) &&
       `The system of ${name} shows no static address, so the site gives it ${card.ip}. If that ` +
         "is from DHCP, exclude it from the range of the server.",

@@ -54,7 +54,7 @@ spec:
     updateStrategy:
       rollingUpdate:
         maxUnavailable: 1
-    # For load-balancer.yaml. node_modules/pulumi-microvm/docs/networks.md explains the times.
+    # For load-balancer.yaml. node_modules/pulumi-microvm/docs/hosts.md explains the times.
     l2announcements:
       enabled: true
       leaseDuration: 15s
