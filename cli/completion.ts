@@ -14,7 +14,6 @@ import { unlessThrown } from "../contract/errors";
 import { packageRoot } from "../operations/setup/init/pin";
 import { bareStackName } from "../operations/terminal/target";
 import { tryLoadSites } from "../site/stack";
-import { listShownNames } from "./commandLine/formerNames";
 
 export const shellCompletionScript = (shell: string): string =>
   readFileSync(join(packageRoot(), "templates", "completion", `pulumi-microvm.${shell}`), "utf8");
@@ -57,18 +56,10 @@ export function listShellCompletions(program: Command, words: readonly string[])
   if (typed.command.name() === "ssh" && typed.operands.length > 1) return [];
   const lines = candidates(typed, current.startsWith("-"));
   if (lines[0] === FILES) return lines;
-  const matching = lines
+  return lines
     .map((line) => (flag === undefined ? line : `${flag}=${line}`))
     .filter((line) => line.startsWith(current) && !typed.operands.includes(line));
-  if (matching.length > 0 || current === "" || typed.open !== undefined) return matching;
-  return formerNames(typed.command).filter((name) => name.startsWith(current));
 }
-
-/** They are offered only if no name of the help fits. */
-const formerNames = ({ commands, options }: Command): string[] => [
-  ...commands.flatMap((one) => one.aliases().filter((name) => !listShownNames(one).includes(name))),
-  ...options.filter(({ hidden }) => hidden).map(({ long = "" }) => long),
-];
 
 function readWords(program: Command, words: readonly string[]): TypedWords {
   const typed: TypedWords = { command: program, operands: [], values: new Map(), open: undefined };
@@ -119,7 +110,7 @@ function candidates(typed: TypedWords, isOption: boolean): string[] {
 }
 
 const commandCandidates = (command: Command): string[] =>
-  listShownNames(command).map((name) => `${name} ${command.summary() || command.description()}`);
+  [command.name(), ...command.aliases()].map((name) => `${name} ${command.summary() || command.description()}`);
 
 /** Without a named stack, the machines are those of all site files. A broken file gives none. */
 function namesOfKind(kind: ValueKind | undefined, { values }: TypedWords): string[] {

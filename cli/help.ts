@@ -1,6 +1,5 @@
 /** The examples, notes and exit codes in `--help`. docs/commands.md is made from them too. */
 import type { Command } from "commander";
-import { FORMER_NAMES_NOTE } from "./commandLine/formerNames";
 
 const OVERVIEW = `
 Examples:
@@ -111,7 +110,7 @@ pulumi-microvm backup --help says which command gets which data back.`;
 /** By command: a text below its options. Each begins with an empty line. */
 export const HELP_NOTES: Readonly<Record<string, string>> = {
   backup: DATA_COMMANDS,
-  pvc: `${SEE_DATA_COMMANDS}\n${FORMER_NAMES_NOTE}`,
+  pvc: SEE_DATA_COMMANDS,
   restore: SEE_DATA_COMMANDS,
   "backup restore": SEE_DATA_COMMANDS,
   "pvc restore": SEE_DATA_COMMANDS,

@@ -14,7 +14,6 @@ import { addBackupCommands } from "./commandLine/backups";
 import { addClaimCommands } from "./commandLine/claims";
 import { addCopyCommands } from "./commandLine/copies";
 import { addDailyCommands } from "./commandLine/daily";
-import { listShownNames } from "./commandLine/formerNames";
 import { GuidingCommand } from "./commandLine/guidingCommand";
 import { addImageCommands } from "./commandLine/images";
 import type { CliContext } from "./commandLine/invocation";
@@ -42,7 +41,7 @@ export function makeProgram(
     .option("-s, --stack <name>", "the stack; default: the selected or the only one")
     // With their arguments, the commands would leave no room for the descriptions.
     .configureHelp({
-      subcommandTerm: (command) => listShownNames(command).join(", "),
+      subcommandTerm: (command) => [command.name(), ...command.aliases()].join(", "),
       commandUsage: (command) => `${commandWithProgram(command)} ${command.usage()}`,
     })
     .configureOutput({

@@ -17,7 +17,6 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
   const claims = program
     .command("pvc")
-    .alias("claims")
     .description("back up, restore and move PVCs, which hold the data of apps");
   claims
     .command("password")
@@ -44,7 +43,6 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("list")
-    .alias("snapshots")
     .description("list the backups of a PVC, or all PVCs that have backups")
     .argument("[pvc]", "NAMESPACE/NAME", parseClaim)
     .option("--json", "print the result as JSON")
@@ -128,11 +126,8 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
       "give it to this PVC (NAMESPACE/NAME), and not to the one that had it",
       parseClaim,
     )
-    .addOption(new Option("--claim <pvc>").argParser(parseClaim).conflicts("pvc").hideHelp())
     .option("-y, --yes", "do not ask before pods restart")
-    .action(async (name: string, given: { yes?: boolean; pvc?: PvcName; claim?: PvcName }) => {
-      const { pvc, ...others } = given;
-      const flags = pvc === undefined ? others : { ...others, claim: pvc };
+    .action(async (name: string, flags: { yes?: boolean; pvc?: PvcName }) => {
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
       end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
     });

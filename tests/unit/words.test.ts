@@ -17,8 +17,6 @@ const FORMER_WORDS = {
 };
 
 const ALLOWED = [
-  // The former names of the command line.
-  /^The former names |^--claim </,
   // A value in the code, and two texts that the plan hash covers.
   /^maybe a copy$|^retained volumes stay so|^its store paths may/,
   // Copies of closures.

@@ -1,6 +1,5 @@
 /** Generates docs/commands.md from the commands of the CLI. */
 import type { Command } from "commander";
-import { listShownNames } from "../../cli/commandLine/formerNames";
 import { HELP_NOTES, fullCommandName, listHelpExamples, listVisibleCommands } from "../../cli/help";
 import { makeProgram } from "../../cli/program";
 import { makeStdioTerminal } from "../../operations/terminal/terminal";
@@ -63,8 +62,8 @@ export function commandsPage(): string {
 
 function section(command: Command): string[] {
   const name = fullCommandName(command);
-  const aliases = listShownNames(command)
-    .slice(1)
+  const aliases = command
+    .aliases()
     .map((alias) => ` Alias: \`${name.replace(/\S+$/, alias)}\`.`);
   const description = command.description().replace(/^./, (first) => first.toUpperCase());
   const note = HELP_NOTES[name];

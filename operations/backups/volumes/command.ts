@@ -25,7 +25,7 @@ export interface ReattachFlags extends StackFlags {
   /** Do not ask before pods are restarted. */
   yes: boolean;
   /** The claim that gets the volume. Default: the one that had it. */
-  claim?: PvcName;
+  pvc?: PvcName;
 }
 
 export function reattachCommand(
@@ -51,14 +51,14 @@ export function reattachCommand(
       isVolumeDataGone(context, volume);
     const request: ReattachRequest = {
       name,
-      claim: flags.claim,
+      claim: flags.pvc,
       confirm,
       isDataGone,
       observeContents: (volumes) => observeVolumeContents(context, volumes),
       status: context.status,
     };
     const done = await withClusterApi(context, name, async (api) => {
-      const adoption = await findAdoption(context, name, flags.claim);
+      const adoption = await findAdoption(context, name, flags.pvc);
       const first = adoption
         ? await adoptVolumeDirectory(api, context, adoption, request)
         : await reattachVolume(api, context, request);

@@ -14,8 +14,8 @@ test.each(releasesWith(PACKAGE))("the exports of %s", (_, recording) => {
   expect(packageOffers(checkout)).toMatchObject(recording.readJson(PACKAGE, offers));
 });
 
-/** What has gone with K8up. The changelog says what replaces it. */
-const REMOVED = / add-backups| backup setup (-n|--namespace)$/;
+/** What has gone with K8up, and the former names. The changelog says what replaces them. */
+const REMOVED = / add-backups| backup setup (-n|--namespace)$| claims| snapshots| --claim$/;
 
 test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_, recording) => {
   const released = Object.entries(recording.readJson(COMMANDS, offers));
