@@ -8,12 +8,6 @@ import { evaluate } from "./nix";
 
 const NIX = "offers/nix.json";
 
-/** Options whose type accepts less than in a release. The error of Nix names the pattern. */
-const NARROWED: Record<string, string[]> = {
-  // They are words of a unit's command now.
-  eafcc107: ["option k0s-node.clusterName", "option k0s-node.tokenFile"],
-};
-
 /** Options that had no effect any more. The changelog says to remove them. */
 const REMOVED = ["option k0s-node.isLeader", "option microvm-guest.persistentEtc"];
 
@@ -42,7 +36,7 @@ function hasHigherLimit(now: string, released: string): boolean {
 
 describe.each(releasesWith(NIX))(
   "the outputs, arguments and options of %s",
-  (commit, recording) => {
+  (_, recording) => {
     const released = recording.readJson(NIX, offers);
     let now: Offers;
     beforeAll(async () => {
@@ -53,7 +47,7 @@ describe.each(releasesWith(NIX))(
       const broken = Object.entries(released).filter(
         ([name, was]) => !REMOVED.includes(name) && !accepts(now[name], was),
       );
-      expect(broken.map(([name]) => name)).toEqual(NARROWED[commit] ?? []);
+      expect(broken.map(([name]) => name)).toEqual([]);
     });
 
     test("are all that is required", () => {

@@ -1,10 +1,9 @@
-/** The compiled package still offers what each release offered: exports, types and commands. */
+/** The compiled package still offers what the last release offered: exports, types and commands. */
 import { join } from "node:path";
 import ts from "typescript";
 import { checkout } from "../../../lab/paths";
 import { commandOffers, declarations, offers, packageOffers } from "../../../lab/release/offers";
 import { releasesWith } from "../../releases";
-import { byName } from "../../selection";
 
 const PACKAGE = "offers/package.json";
 const COMMANDS = "offers/commands.json";
@@ -26,18 +25,10 @@ test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_
 });
 
 /**
- * Types that the next release has widened. No type can accept the wider values and be read as the
+ * Types that were widened since the release. No type can accept the wider values and be read as the
  * narrower ones, so the changelog has an upgrade step. The next recording checks them in full.
  */
-const WIDENED: Record<string, string[]> = {
-  b19cacdc: [
-    // Outputs inside lists and maps, and keys that became optional.
-    ...["HypervisorArgs", "HypervisorRebootArgs", "K0sClusterArgs", "K0sNodeArgs", "SeedArgs"],
-    ...["MicroVmResourceArgs", "NixClosureArgs", "NixosSystemArgs", "VolumeArgs"],
-    // Optional keys that accept undefined.
-    ...["SeedGate", "SiteArgs", "siteArgs", "VmWants"],
-  ],
-  "8f1316b0": [
+const WIDENED = [
     // `fsType` can be "xfs".
     ...["Site", "HypervisorHostArgs", "MicroVm", "Volume", "VolumeArgs", "VmModel", "VolumeModel"],
     ...["SiteDefinition", "VmDefinition", "VolumeDefinition", "ProfileDefinition"],
@@ -45,25 +36,14 @@ const WIDENED: Record<string, string[]> = {
     "ClusterDefinition",
     // Its internal constructor takes the VMs, whose volumes have the further output `identity`.
     "Cluster",
-  ],
-};
+];
 
 /** Types that the manual has never named. The changelog says what replaces them. */
 const GONE = ["SshCredentials: is gone", "ShareModel: is gone"];
 
-/** Adds the result of that step, `pulumi.output(args)`, which must be readable. */
-function withUpgradeStep(all: Declarations): Declarations {
-  const type = `import("@pulumi/pulumi/output").Unwrap<import("./components").K0sClusterArgs>`;
-  return { ...all, "library.d.ts": `${all["library.d.ts"]}export type Resolved = ${type};` };
-}
-
-/** Each release was compared with the one before it. */
-const TYPED = byName(releasesWith(TYPES), ([commit]) => commit, ["8f1316b0"]);
-
-test.each(TYPED)("the types of %s", (commit, recording) => {
-  const released = withUpgradeStep(recording.readJson(TYPES, offers));
-  const breaks = typeBreaks(released, withUpgradeStep(declarations(checkout)));
-  const known = (WIDENED[commit] ?? []).map((name) => `${name}: cannot be read`);
+test.each(releasesWith(TYPES))("the types of %s", (_, recording) => {
+  const breaks = typeBreaks(recording.readJson(TYPES, offers), declarations(checkout));
+  const known = WIDENED.map((name) => `${name}: cannot be read`);
   expect(breaks.filter((one) => ![...known, ...GONE].includes(one))).toEqual([]);
 });
 

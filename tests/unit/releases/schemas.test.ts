@@ -1,4 +1,4 @@
-/** The provider's schema and the site file's schema still have all that a release had. */
+/** The provider's schema and the site file's schema still have all that the last release had. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";

@@ -25,17 +25,20 @@ const texts = z.record(z.string(), z.string());
 /** Only a site without our Flux, or without a tree, has these. The recorded site has both. */
 const OF_OTHER_SITES = ["microvm:index:FluxWatch", "microvm:index:LoadBalancer"];
 
+const SCHEMA = "offers/provider-schema.json";
+
+test.each(releasesWith(SCHEMA))("the state of %s has each type of its provider", (_, recording) => {
+  const { resources } = recording.readJson(SCHEMA, z.object({ resources: map }));
+  const wanted = Object.keys(resources).filter((type) => !OF_OTHER_SITES.includes(type));
+  const recorded = stateOf(recording).map(({ type }) => type);
+  expect(new Set(recorded.filter((type) => type.startsWith("microvm:")))).toEqual(new Set(wanted));
+});
+
 describe.each(releasesWith("state.json"))("%s", (_, recording) => {
   const state = stateOf(recording);
   const ours = state.filter(({ type }) => type.startsWith("microvm:"));
   const cluster = ours.find(({ type }) => type === "microvm:index:K0sCluster");
   afterEach(() => jest.restoreAllMocks());
-
-  test("has a resource of each type of its provider", () => {
-    const schema = recording.readJson("offers/provider-schema.json", z.object({ resources: map }));
-    const types = Object.keys(schema.resources).filter((type) => !OF_OTHER_SITES.includes(type));
-    expect(new Set(ours.map(({ type }) => type))).toEqual(new Set(types));
-  });
 
   test.each(ours)("the state of $type $id is read, and at most gets an ID", (recorded) => {
     // The certificate in the kubeconfig lasts a year.
