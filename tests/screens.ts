@@ -27,10 +27,12 @@ const VARYING: [RegExp, string][] = [
   // The timers may have made further backups meanwhile.
   [/((?:ID TIME|TIME\.tar).{10,40}? )\1+/g, "$1"],
   [/\d+ newer backups/g, "newer backups"],
+  // A row can end anywhere in a word that is longer than the screen is wide.
+  [/ /g, ""],
 ];
 
 export const withoutVaryingParts = (screen: string): string =>
-  VARYING.reduce((text, [part, name]) => text.replace(part, name), screen).trim();
+  VARYING.reduce((text, [part, name]) => text.replace(part, name), screen);
 
 /** The screens of a page, by name. */
 export function readScreens(page: string): Map<string, string> {

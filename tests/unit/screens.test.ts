@@ -48,6 +48,7 @@ test.each([
     "pvc-810f1a6d-468a-494f-93bc-787b\nf1cda423",
     true,
   ],
+  ["--pvc shop/note\ns", "--pvc\n  shop/notes", true],
   ["kw1 on hv1", "kw1 on hv2", false],
   ["1 fault", "2 faults", false],
   ["complete", "complete\nwarning", false],

@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import { fillTargetMarks } from "../../../../base/advice";
 import { wrapForTerminal } from "../../../../operations/terminal/wrap";
-import { ownCommand, withoutCommandMarks } from "../../../../contract/commands";
+import { ownCommand, pulumiCommand, withoutCommandMarks } from "../../../../contract/commands";
 
 /** The terminal continues a long line in the next row. */
 const rowsOf = (text: string): string[] =>
@@ -27,17 +27,9 @@ test("a command that fits a row moves there whole", () => {
 });
 
 test.each([
-  "npx pulumi-microvm -C /home/alice/sites/home --stack=prod restore prod.age --identity key.txt",
-  "PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase pulumi up -s prod",
-  `kubectl patch pv data --type merge -p '{"spec": {"claimRef": null}, "a": "b. c"}' --dry-run`,
-  "wipefs --all /var/lib/microvms/kw1/osd.img /var/lib/microvms/kw2/osd.img && blkid -p osd.img",
-  "export PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase",
-  "kubectl -n k8up logs -l app.kubernetes.io/name=backup-check",
-  "docker save NAME:TAG -o FILE",
-  "ip link set enp1s0 master br0",
-  "truncate -s %1048576 IMAGE",
-  ownCommand("claims restore shop/data shop/uploads shop/database --snapshot 5f1c2b0a --partial"),
-])("nothing is put into a command, wherever it begins: %s", (command) => {
+  ownCommand("pvc restore shop/data shop/uploads shop/database --snapshot 5f1c2b0a --partial"),
+  pulumiCommand("state delete", "'urn:pulumi:prod::site::a b'"),
+])("nothing is put into a marked command, wherever it begins: %s", (command) => {
   const whole = withoutCommandMarks(command);
   expect(wrapForTerminal(`    ${command}`, 80)).toBe(`    ${whole}`);
   for (let length = 1; length < PROSE.length; length++) {
@@ -48,10 +40,11 @@ test.each([
 });
 
 test.each([
-  `unknown-program --patch '{"spec": {"claimRef": null}, "a": "b: kubectl c"}' ${PROSE}`,
-  `unknown-program ${PROSE}, ${PROSE}`,
+  `kubectl --patch '{"spec": {"claimRef": null}, "a": "b: kubectl c"}' ${PROSE}`,
+  "wipefs --all /var/lib/microvms/kw1/osd.img /var/lib/microvms/kw2/osd.img && blkid -p osd.img",
+  "export PULUMI_CONFIG_PASSPHRASE_FILE=/home/alice/.config/pulumi-microvm/passphrase",
   `# ${PROSE}, and ${PROSE}`,
-])("an unknown command stays one line with the same words: %s", (command) => {
+])("the command of another program stays one line with the same words: %s", (command) => {
   const shown = wrapForTerminal(`    ${command}`, 80);
   expect(shown).not.toContain("\n");
   expect(wordsOf(rowsOf(shown).join("\n"))).toEqual(wordsOf(command));
