@@ -22,7 +22,7 @@ import { shortList } from "../../contract/plural";
 import type { StackObjects } from "../../provider/commands/erase";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
-import { runPulumiWithProgress } from "../plan/progress/engine";
+import { runEngine } from "../pulumi/engine";
 import { readProjectName } from "../pulumi/config";
 import { parseDeployment } from "../pulumi/stacks";
 import { urnLabel } from "../pulumi/urn";
@@ -98,7 +98,7 @@ function destroyResources(
   options.push(...targets.map(({ urn }) => `--target=${urn}`));
   return leases.backend.withEngine(stack, signal, async (engine) => {
     const run = { ...engine, args: [...options, ...engine.args] };
-    const { code, stderr } = await runPulumiWithProgress(undefined, { command: "destroy" }, run);
+    const { code, stderr } = (await runEngine("destroy", run, "log")).ended;
     process.stderr.write(stderr);
     return code === 0 ? { result: true } : { result: false, failure: stderr };
   });

@@ -7,7 +7,7 @@ import type { SiteModel } from "../../site/model";
 import type { ProtectedItems } from "../../site/protection";
 import { withJobLock } from "../lock/jobLock";
 import type { JobLockFlags } from "../lock/jobLock";
-import { runPulumiWithProgress } from "../plan/progress/engine";
+import { runPulumiDestroy } from "../plan/progress/destroy";
 import { chooseProgressOutput } from "../plan/progress/follow";
 import { isUnknownStack } from "../pulumi/access";
 import type { OnPulumiStart } from "../pulumi/runner";
@@ -136,14 +136,9 @@ async function runDestroy(
   confirmation: ConfirmedLosses,
   onStart: OnPulumiStart | undefined,
 ): Promise<void> {
-  // The provider's notes say what stays, and it does not know of --erase.
-  const { code, stderr, hasRefused } = await runPulumiWithProgress(
+  const { code, stderr, hasRefused } = await runPulumiDestroy(
     chooseProgressOutput(terminal),
-    {
-      command: "destroy",
-      planned: declared.map(({ urn }) => urn),
-      isKnown: ({ severity }) => severity === "info",
-    },
+    declared.map(({ urn }) => urn),
     { directory, stack, args: [], confirmation, onStart },
   );
   process.stderr.write(stderr);

@@ -42,7 +42,7 @@ export function makeProgressDisplay(output: ProgressOutput): Display {
 }
 
 /** Shows the progress of a run from its event log. `savedPlan` has the secrets to hide. */
-export function followProgress(output: ProgressOutput, savedPlan: string, shown?: Shown): Follower {
+export function followProgress(output: ProgressOutput, savedPlan: string, shown: Shown): Follower {
   const reader = new SecretHidingReader(undefined);
   parseSavedPlan(savedPlan, reader);
   const redact = (text: string): string => reader.redact(text);

@@ -1,6 +1,6 @@
 /** The progress of a `pulumi up`, from its event log. Pure. */
 import { parseUrn } from "../../../base/urn";
-import { capList } from "../../../contract/plural";
+import { capList, plural } from "../../../contract/plural";
 import {
   diagnosticsInEvent,
   isCancellationEvent,
@@ -20,8 +20,8 @@ const MAX_RESOURCES = 5;
 export interface Shown {
   /** Pulumi's command. Default: up. */
   command?: string | undefined;
-  /** The URNs of the resources that the plan changes. Without them, the total is unknown. */
-  planned?: readonly string[];
+  /** The URNs of the resources that the plan changes. */
+  planned: readonly string[];
   /** Whether the plan has shown this message already. Errors always appear. */
   isKnown?: (message: EngineDiagnostic) => boolean;
 }
@@ -53,10 +53,10 @@ export class ProgressTracker {
   /** `listsSteps`: each finished step gets a line, because no line of a log can update. */
   constructor(
     private readonly redact: (text: string) => string,
-    private readonly shown: Shown = {},
+    private readonly shown: Shown,
     private readonly listsSteps = false,
   ) {
-    this.steps = new Set(shown.planned?.filter(countsAsProgressStep));
+    this.steps = new Set(shown.planned.filter(countsAsProgressStep));
   }
 
   /** Takes the next part of the log. Returns the new messages that must stay on the screen. */
@@ -72,17 +72,14 @@ export class ProgressTracker {
   /** `up: step 7 of 28, 95 s`. Steps can run at once, so it counts those that have ended. */
   headline(seconds: number): string {
     const ended = this.done.size + this.failed.size;
-    const step = `step ${ended + 1}${this.total()}`;
+    const step = `step ${ended + 1} of ${this.steps.size}`;
     if (this.isCancelled) return this.summary("cancelling", seconds);
-    const isLeft = this.shown.planned === undefined || ended < this.steps.size;
-    return this.summary(isLeft ? step : "recording the result", seconds);
+    return this.summary(ended < this.steps.size ? step : "recording the result", seconds);
   }
 
   /** `up: 28 of 28 steps done, 292 s`. */
   lastLine(seconds: number, hasSucceeded = false): string {
-    const count = this.shown.planned === undefined ? this.done.size : this.steps.size;
-    const noun = count === 1 ? "step" : "steps";
-    const done = `${this.done.size}${this.total()} ${noun} done`;
+    const done = `${this.done.size} of ${plural(this.steps.size, "step")} done`;
     const idle = hasSucceeded ? "nothing to change" : "no step";
     return this.summary(this.steps.size === 0 ? idle : done, seconds);
   }
@@ -98,10 +95,6 @@ export class ProgressTracker {
     const isStarting = all.length + this.done.size + this.failed.size === 0;
     if (isStarting && this.shown.command !== "destroy") all.push("reading the site");
     return capList(MAX_RESOURCES, all).map((line) => `  ${line}`);
-  }
-
-  private total(): string {
-    return this.shown.planned === undefined ? "" : ` of ${this.steps.size}`;
   }
 
   private summary(state: string, seconds: number): string {
@@ -137,7 +130,9 @@ export class ProgressTracker {
     (failed === undefined ? this.done : this.failed).add(urn);
     const number = this.done.size + this.failed.size;
     const result = failed === undefined ? done : "failed";
-    return this.listsSteps ? [`step ${number}${this.total()}: ${stepLabel(urn)}: ${result}`] : [];
+    return this.listsSteps
+      ? [`step ${number} of ${this.steps.size}: ${stepLabel(urn)}: ${result}`]
+      : [];
   }
 
   private noteStatus(urn: string, status: string): void {

@@ -5,7 +5,7 @@ import { urnPrefixForStack } from "../../../base/urn";
 import { destroyCommand } from "../../../operations/erase/destroy";
 import { purgeCommand } from "../../../operations/erase/purge";
 import { exitCodeForError, errorText } from "../../../operations/terminal/errors";
-import { runPulumiWithProgress } from "../../../operations/plan/progress/engine";
+import { runPulumiDestroy } from "../../../operations/plan/progress/destroy";
 import { confirmByTypingName } from "../../../operations/terminal/question";
 import { readRecordedState, withStackHosts } from "../../../operations/stack/state";
 import type { StackState } from "../../../operations/stack/state";
@@ -25,7 +25,7 @@ const mockSite: { hypervisors: object[]; vms: object[]; cluster: object; onDestr
   cluster: { name: "home" },
 };
 const mockRequireSameState = jest.fn();
-jest.mock("../../../operations/plan/progress/engine", () => ({ runPulumiWithProgress: jest.fn() }));
+jest.mock("../../../operations/plan/progress/destroy", () => ({ runPulumiDestroy: jest.fn() }));
 jest.mock("../../../operations/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
 jest.mock("../../../operations/stack/state", () => ({
   withStackHosts: jest.fn(),
@@ -70,17 +70,15 @@ function currentState(): StackState {
 }
 
 function engineDoes(work: () => Promise<unknown>, code = 0): void {
-  jest
-    .mocked(runPulumiWithProgress)
-    .mockImplementation(async (_screen, _shown, { confirmation }) => {
-      stack.confirmation = work === destroyStack ? confirmation : undefined;
-      try {
-        await work();
-        return { code, signal: null, stdout: "", stderr: "" };
-      } finally {
-        stack.confirmation = undefined;
-      }
-    });
+  jest.mocked(runPulumiDestroy).mockImplementation(async (_output, _planned, { confirmation }) => {
+    stack.confirmation = work === destroyStack ? confirmation : undefined;
+    try {
+      await work();
+      return { code, signal: null, stdout: "", stderr: "" };
+    } finally {
+      stack.confirmation = undefined;
+    }
+  });
 }
 const destroyStack = (): Promise<void> => stack.destroy();
 

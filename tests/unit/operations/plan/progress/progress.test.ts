@@ -27,12 +27,12 @@ function screenOf(columns = 80, rows = 24) {
 }
 
 test("many resources take a few lines, and leave none", () => {
-  const tracker = new ProgressTracker(String);
+  const tracker = new ProgressTracker(String, { planned: [] });
   const vms = Array.from({ length: 30 }, (_, index) => begun(`kw${index}`));
   const idle = [componentStep("a", { op: "create" }), step("Volume", "a", { op: "same" })];
   const last = [refresh("Volume", "a", {}), refresh("MicroVm", "kw0", { op: "create" })];
   expect(tracker.read(logOf(...idle, ...vms, status("one"), status("two"), ...last))).toEqual([]);
-  expect(tracker.headline(3)).toBe("up: step 2, 3 s");
+  expect(tracker.headline(3)).toBe("up: step 2 of 30, 3 s");
   expect(tracker.activities()).toEqual([
     "  VM kw1: two",
     ...[2, 3, 4, 5].map((index) => `  VM kw${index}: creating`),
@@ -80,12 +80,12 @@ test("destroy shows the warnings of a removal, and not those of its refresh", ()
     step("MicroVm", "kw1", { op: "delete" }),
     said("warning", "kw1: it was killed", KW1),
   );
-  const tracker = new ProgressTracker(String, { command: "destroy" });
+  const tracker = new ProgressTracker(String, { command: "destroy", planned: [KW1] });
   expect(tracker.read(events)).toEqual(["warning MicroVm kw1: it was killed"]);
 });
 
 test("an add-on has the name of its release", () => {
-  const tracker = new ProgressTracker(String);
+  const tracker = new ProgressTracker(String, { planned: [] });
   tracker.read(logOf(step("Seed", "rookCeph-rook-ceph", { op: "create" })));
   expect(tracker.activities()).toEqual(["  add-on rook-ceph: creating"]);
 });
@@ -132,7 +132,7 @@ test("a preview says which of its three steps runs", () => {
 });
 
 test("each message stays once, wherever the log is cut", () => {
-  const tracker = new ProgressTracker(String);
+  const tracker = new ProgressTracker(String, { planned: [] });
   const log = logOf(
     begun("kw1"),
     said("debug", "noise"),
@@ -150,7 +150,7 @@ test("each message stays once, wherever the log is cut", () => {
     "error MicroVm kw1: no boot\n  last status: stays cordoned",
     "error: cannot save the state",
   ]);
-  expect(tracker.lastLine(1)).toBe("up: 0 steps done, 1 failed, 1 s");
+  expect(tracker.lastLine(1)).toBe("up: 0 of 1 step done, 1 failed, 1 s");
 });
 
 test("a small terminal cuts only the lines that update, and no text controls it", () => {
@@ -190,7 +190,7 @@ test.each([
   writeFileSync(place("log"), logOf(...first));
   const result = { code: 1, signal: null, stdout: "plain log", stderr: "panic hunter22" };
   const finished = new Promise<Finished>((done) => setTimeout(() => done(result), 1000));
-  const shown = followProgress(screen, planOf({ a: { b: plain("hunter22") } }))(
+  const shown = followProgress(screen, planOf({ a: { b: plain("hunter22") } }), { planned: [KW1] })(
     place("log"),
     finished,
   );

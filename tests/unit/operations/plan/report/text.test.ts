@@ -99,6 +99,7 @@ test("the run shows only the warnings that the plan lacks", () => {
   const warning = (text: string): object => said("warning", text, urnOf("Hypervisor", "hv1"));
   const { model } = build([warning("old"), END]);
   const tracker = new ProgressTracker(String, {
+    planned: [],
     isKnown: (message) => isMessageInPlan(model, message),
   });
   const shown = tracker.read(`${logOf(warning("old"), warning("new"))}\n`);
