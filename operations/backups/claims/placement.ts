@@ -1,6 +1,6 @@
 /** Finds the pods of a claim, and a node for its new volume on which they can run. */
 import { z } from "zod";
-import { ProviderError } from "../../../base/errors";
+import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import { goneHostRemedy } from "../../../base/remedies";
 import { isConditionTrue, statusConditions } from "../../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
@@ -15,6 +15,7 @@ import {
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { HOLDER_LABEL } from "../../../contract/backups";
 import { RESTORING_CLAIM } from "../../../contract/claimBackups";
+import type { PodUsingPvc } from "../volumes/reattach";
 
 const podSpec = z.looseObject({
   nodeName: z.string().optional(),
@@ -36,13 +37,40 @@ const appPod = z.object({
 type AppPod = z.infer<typeof appPod>;
 
 /** The pods that use the claim or wait for it, without the holders. */
-export async function listPodsOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppPod[]> {
+async function listPodsOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppPod[]> {
   const pods = await objects.list(podsApiPath(claim.namespace), {
     labelSelector: `!${HOLDER_LABEL}`,
   });
   return pods
     .map((one) => appPod.parse(one))
     .filter((pod) => mountedClaims(pod).includes(claim.name));
+}
+
+/** A pod that a plan names, because the command ends it. */
+export interface ListedPod {
+  name: string;
+  uid: string;
+  hasController: boolean;
+}
+
+export const listPodsToEnd = async (objects: ObjectApi, claim: PvcName): Promise<ListedPod[]> =>
+  (await listPodsOfClaim(objects, claim)).map(({ metadata }) => ({
+    name: metadata.name,
+    uid: metadata.uid,
+    hasController: metadata.ownerReferences.some(({ controller }) => controller === true),
+  }));
+
+/** A controller may have replaced its pods since the question. Any other would not come back. */
+export function refuseUnlistedPods(
+  listed: readonly ListedPod[],
+  claim: string,
+  pods: readonly PodUsingPvc[],
+): Promise<void> {
+  const other = pods.find(
+    ({ uid, controller }) => controller === undefined && !listed.some((one) => one.uid === uid),
+  );
+  if (other === undefined) return Promise.resolve();
+  throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${claim}, but was not listed`);
 }
 
 /** Such a node would never confirm the end of its pod, so the claim could not be made anew. */

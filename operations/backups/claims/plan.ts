@@ -20,14 +20,15 @@ import { ownCommand } from "../../../contract/commands";
 import { statesItsVolume } from "../volumes/savedClaim";
 import { chooseBackupError, findBackupById, findLastBackup, readClaimHistory } from "./bucket";
 import type { ChosenBackup } from "./bucket";
-import { listPodsOfClaim, refusePodsOnSilentNodes } from "./placement";
+import { listPodsToEnd, refusePodsOnSilentNodes } from "./placement";
+import type { ListedPod } from "./placement";
 import type { ClaimWork } from "./work";
 
 export interface ClaimRestorePlan {
   name: PvcName;
   /** Undefined if an interrupted restore has deleted it. */
   claim: KubePvc | undefined;
-  pods: { name: string; uid: string; hasController: boolean }[];
+  pods: ListedPod[];
   /** A snapshot, or the volume that an interrupted restore has filled. */
   source: (ChosenBackup & { like: KubePvc }) | { filled: string };
 }
@@ -47,7 +48,11 @@ interface FoundClaim {
   filled: PersistentVolume | undefined;
 }
 
-async function readClaim({ objects }: ClaimWork, name: PvcName): Promise<FoundClaim> {
+/** `filled`: the volume that an interrupted restore has made for the claim. */
+export async function readClaimAndVolumes(
+  { objects }: ClaimWork,
+  name: PvcName,
+): Promise<FoundClaim> {
   const claim = await getPvc(objects, name);
   const volumes = await listPersistentVolumes(objects);
   return {
@@ -66,13 +71,9 @@ export async function planClaimRestore(
 ): Promise<ClaimRestorePlan | undefined> {
   const { name } = request;
   const title = pvcTitle(name);
-  const { claim, volume, filled } = await readClaim(work, name);
+  const { claim, volume, filled } = await readClaimAndVolumes(work, name);
   await refusePodsOnSilentNodes(work.objects, name);
-  const pods = (await listPodsOfClaim(work.objects, name)).map(({ metadata }) => ({
-    name: metadata.name,
-    uid: metadata.uid,
-    hasController: metadata.ownerReferences.some(({ controller }) => controller === true),
-  }));
+  const pods = await listPodsToEnd(work.objects, name);
   const named = await findNamedBackup(work, request);
   if (filled !== undefined) {
     if (named && filled.metadata.annotations[RESTORED_SNAPSHOT] !== named.snapshot.id) {
@@ -122,7 +123,7 @@ async function findBackupBeforeLoss(
 
 /** Records that the present volume is the right one, though another one has backups. */
 export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise<void> {
-  const { volume } = await readClaim(work, name);
+  const { volume } = await readClaimAndVolumes(work, name);
   if (volume === undefined) {
     const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
     throw new ProviderError("input", what, `To list the PVCs, run: ${ownCommand("status")}`);

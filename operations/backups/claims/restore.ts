@@ -41,7 +41,7 @@ import { reattachVolume } from "../volumes/reattach";
 import type { PodUsingPvc, ReattachResult } from "../volumes/reattach";
 import { fillInterimVolume } from "./fill";
 import { interimName } from "./interim";
-import { findAppOfClaim } from "./placement";
+import { findAppOfClaim, refuseUnlistedPods } from "./placement";
 import { markClaimAccepted } from "./plan";
 import type { ClaimRestorePlan } from "./plan";
 import type { ClaimWork } from "./work";
@@ -198,15 +198,8 @@ async function attach(
   if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {
     throw new UnconfirmedLoss(`the PVC ${pvcTitle(plan.name)} has changed since the question`);
   }
-  // A controller may have replaced its pods meanwhile. Any other pod would not come back.
-  const confirm = (claim: string, pods: readonly PodUsingPvc[]): Promise<void> => {
-    const other = pods.find(
-      ({ uid, controller }) =>
-        controller === undefined && !plan.pods.some((one) => one.uid === uid),
-    );
-    if (other === undefined) return Promise.resolve();
-    throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${claim}, but was not listed`);
-  };
+  const confirm = (claim: string, pods: readonly PodUsingPvc[]): Promise<void> =>
+    refuseUnlistedPods(plan.pods, claim, pods);
   const result = await reattachVolume(api, call, { name: volume, confirm, status: call.status });
   const bound = await getPvc(objects, plan.name);
   if (!result.isBound || bound === undefined) {

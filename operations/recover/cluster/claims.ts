@@ -1,11 +1,11 @@
 /** The steps of a recovery for claims. Each looks at its claim again, and can be repeated. */
 import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
 import { PollAgain, endsInTime, poll, within } from "../../../base/wait";
-import { getPersistentVolume, getPvc, listPersistentVolumes } from "../../../clients/kube/volumes";
+import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../../contract/claimBackups";
+import { CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import type { ClaimRecovery, RecoveryRecord } from "../../../contract/recovery";
-import { planClaimRestore } from "../../backups/claims/plan";
+import { planClaimRestore, readClaimAndVolumes } from "../../backups/claims/plan";
 import type { ClaimRestorePlan } from "../../backups/claims/plan";
 import { restoreClaims } from "../../backups/claims/restore";
 import type { ClaimRestoreDialog } from "../../backups/claims/restore";
@@ -92,12 +92,9 @@ async function findReasonNotToRestore(
   step: ClaimRecovery,
   since: string,
 ): Promise<string | undefined> {
-  const volumes = await listPersistentVolumes(work.objects);
-  const isBegun = volumes.some((one) => one.metadata.annotations[RESTORING_CLAIM] === step.claim);
-  if (isBegun) return undefined;
-  const claim = await getPvc(work.objects, splitClaimTitle(step.claim));
+  const { claim, volume, filled } = await readClaimAndVolumes(work, splitClaimTitle(step.claim));
+  if (filled !== undefined) return undefined;
   if (claim === undefined) return "is not restored: no app has made that PVC. Its backups stay";
-  const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
   if (volume === undefined || (await work.isDataGone(volume))) return undefined;
   const { creationTimestamp, annotations } = volume.metadata;
   const isNew = step.lostVolume === undefined && Date.parse(creationTimestamp) >= Date.parse(since);

@@ -22,10 +22,11 @@ import { isVolumeReattaching, pvsNamed } from "../../../stack/releasedVolumes";
 import { statesItsVolume } from "../../volumes/savedClaim";
 import {
   findAppOfClaim,
-  listPodsOfClaim,
+  listPodsToEnd,
   listWorkingNodes,
   refusePodsOnSilentNodes,
 } from "../placement";
+import type { ListedPod } from "../placement";
 import type { ClaimWorkWithHosts } from "../work";
 
 export interface ClaimMove {
@@ -37,7 +38,7 @@ export interface ClaimMove {
   /** Where the target keeps the copy until it is complete. */
   staging: GuestDirectory;
   sizeKiB: number;
-  pods: { name: string; uid: string; hasController: boolean }[];
+  pods: ListedPod[];
   /** The labels that its app selects, and that the target lacks. */
   unmetSelectors: string[];
 }
@@ -142,11 +143,7 @@ async function planMove(
     source: { guest, path },
     staging: { guest: target.guest, path: `${path}.arriving` },
     sizeKiB,
-    pods: (await listPodsOfClaim(objects, claim.metadata)).map(({ metadata }) => ({
-      name: metadata.name,
-      uid: metadata.uid,
-      hasController: metadata.ownerReferences.some(({ controller }) => controller === true),
-    })),
+    pods: await listPodsToEnd(objects, claim.metadata),
     unmetSelectors: Object.entries(nodeSelector)
       .filter(([key, value]) => target.labels[key] !== value)
       .map(([key, value]) => `${key}: ${value}`),

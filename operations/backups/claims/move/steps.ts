@@ -30,6 +30,7 @@ import { adoptVolumeDirectory } from "../../volumes/adoption";
 import type { Adoption } from "../../volumes/adoption";
 import { reattachVolume } from "../../volumes/reattach";
 import type { PodUsingPvc, ReattachResult } from "../../volumes/reattach";
+import { refuseUnlistedPods } from "../placement";
 import { markClaimAccepted } from "../plan";
 import type { ClaimWorkWithHosts } from "../work";
 import type { ClaimMove, ClaimMovePlan } from "./plan";
@@ -92,8 +93,9 @@ async function stopWriters(work: ClaimWorkWithHosts, move: ClaimMove): Promise<v
     const all = (await objects.list(path)).map(parsePod);
     const pods = all.filter((pod) => !isHolderPod(pod) && holdsClaim(pod, { name }));
     if (pods.length === 0) return undefined;
-    refuseUnlistedPods(
-      move,
+    await refuseUnlistedPods(
+      move.pods,
+      name,
       pods.map((pod) => ({ ...pod, controller: pod.owner?.uid })),
     );
     await retainHeldVolumes(objects, pods);
@@ -138,18 +140,6 @@ async function giveVolumeBack(work: ClaimWorkWithHosts, move: ClaimMove): Promis
 
 const dialogFor = ({ call }: ClaimWorkWithHosts, move: ClaimMove) => ({
   status: call.status,
-  confirm: (_: string, pods: readonly PodUsingPvc[]): Promise<void> => {
-    refuseUnlistedPods(move, pods);
-    return Promise.resolve();
-  },
+  confirm: (claim: string, pods: readonly PodUsingPvc[]): Promise<void> =>
+    refuseUnlistedPods(move.pods, claim, pods),
 });
-
-/** A controller may have replaced its pods since the question. Any other would not come back. */
-function refuseUnlistedPods(move: ClaimMove, pods: readonly PodUsingPvc[]): void {
-  const other = pods.find(
-    ({ uid, controller }) => controller === undefined && !move.pods.some((one) => one.uid === uid),
-  );
-  if (other === undefined) return;
-  const title = pvcTitle(move.claim.metadata);
-  throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${title}, but was not listed`);
-}
