@@ -110,7 +110,9 @@ function candidates(typed: TypedWords, isOption: boolean): string[] {
 }
 
 const commandCandidates = (command: Command): string[] =>
-  [command.name(), ...command.aliases()].map((name) => `${name} ${command.summary() || command.description()}`);
+  [command.name(), ...command.aliases()].map(
+    (name) => `${name} ${command.summary() || command.description()}`,
+  );
 
 /** Without a named stack, the machines are those of all site files. A broken file gives none. */
 function namesOfKind(kind: ValueKind | undefined, { values }: TypedWords): string[] {

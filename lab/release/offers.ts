@@ -61,12 +61,7 @@ export function commandOffers(checkout: string): Offers {
     .parse(load(checkout, "cli/program"));
   const { EXIT } = z
     .object({ EXIT: z.record(z.string(), z.number()) })
-    .parse(
-      load(
-        checkout,
-        existsSync(join(checkout, "operations")) ? "operations/terminal/errors" : "cli/errors",
-      ),
-    );
+    .parse(load(checkout, "operations/terminal/errors"));
   const codes = Object.entries(EXIT).map(([name, code]) => [`exit ${name}`, `${code}`] as const);
   return Object.fromEntries([...offersOf(makeProgram({}, "0"), "pulumi-microvm"), ...codes]);
 }

@@ -2,7 +2,7 @@
 import { addTargetToCommands } from "../../base/advice";
 import { parseUrn } from "../../base/urn";
 import { getOrCreate } from "../../contract/collections";
-import { ownCommand, withoutCommandMarks } from "../../contract/commands";
+import { ownCommand } from "../../contract/commands";
 import { describeClaimLoss } from "../../contract/deletedClaims";
 import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
@@ -132,13 +132,10 @@ const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
     .filter((step) => isResource(step, "ClusterApi"))
     .some(({ before, after }) => [before, after].some((one) => one?.inputs.stopped === true));
 
-/** The plan as the program logs it, and as older releases did. */
+/** The plan as the program logs it. */
 function loggedLines(notice: Notice<"flux">): string[] {
   const { stack } = parseUrn(notice.urn);
-  return fluxPlanLines(notice).flatMap((line) => [
-    addTargetToCommands(line, { stack }),
-    withoutCommandMarks(line),
-  ]);
+  return fluxPlanLines(notice).map((line) => addTargetToCommands(line, { stack }));
 }
 
 /** All warnings except those that repeat a problem, the plan, or an unreadable host. */

@@ -34,35 +34,30 @@ function hasHigherLimit(now: string, released: string): boolean {
   return is?.[1] === was?.[1] && Number(is?.[2]) > Number(was?.[2]);
 }
 
-describe.each(releasesWith(NIX))(
-  "the outputs, arguments and options of %s",
-  (_, recording) => {
-    const released = recording.readJson(NIX, offers);
-    let now: Offers;
-    beforeAll(async () => {
-      now = await nixOffers(checkout);
-    });
+describe.each(releasesWith(NIX))("the outputs, arguments and options of %s", (_, recording) => {
+  const released = recording.readJson(NIX, offers);
+  let now: Offers;
+  beforeAll(async () => {
+    now = await nixOffers(checkout);
+  });
 
-    test("are still there", () => {
-      const broken = Object.entries(released).filter(
-        ([name, was]) => !REMOVED.includes(name) && !accepts(now[name], was),
-      );
-      expect(broken.map(([name]) => name)).toEqual([]);
-    });
+  test("are still there", () => {
+    const broken = Object.entries(released).filter(
+      ([name, was]) => !REMOVED.includes(name) && !accepts(now[name], was),
+    );
+    expect(broken.map(([name]) => name)).toEqual([]);
+  });
 
-    test("are all that is required", () => {
-      const added = Object.entries(now).filter(([name]) => !(name in released));
-      // An option within a new optional one is required only of those who use that.
-      const isWithinNew = (name: string): boolean =>
-        added.some(
-          ([outer, offer]) => name.startsWith(`${outer}.`) && offer.startsWith("optional"),
-        );
-      expect(
-        added.filter(([name, offer]) => offer.startsWith("required") && !isWithinNew(name)),
-      ).toEqual([]);
-    });
-  },
-);
+  test("are all that is required", () => {
+    const added = Object.entries(now).filter(([name]) => !(name in released));
+    // An option within a new optional one is required only of those who use that.
+    const isWithinNew = (name: string): boolean =>
+      added.some(([outer, offer]) => name.startsWith(`${outer}.`) && offer.startsWith("optional"));
+    expect(
+      added.filter(([name, offer]) => offer.startsWith("required") && !isWithinNew(name)),
+    ).toEqual([]);
+  });
+});
 
 /** `expression` for the configuration `c` of kc1 in the site of a release, with a user's module. */
 const ofKc1 = (recording: Recording, module: string, expression: string): unknown =>

@@ -62,9 +62,7 @@ export function commandsPage(): string {
 
 function section(command: Command): string[] {
   const name = fullCommandName(command);
-  const aliases = command
-    .aliases()
-    .map((alias) => ` Alias: \`${name.replace(/\S+$/, alias)}\`.`);
+  const aliases = command.aliases().map((alias) => ` Alias: \`${name.replace(/\S+$/, alias)}\`.`);
   const description = command.description().replace(/^./, (first) => first.toUpperCase());
   const note = HELP_NOTES[name];
   return [

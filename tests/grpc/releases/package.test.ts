@@ -29,13 +29,13 @@ test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_
  * narrower ones, so the changelog has an upgrade step. The next recording checks them in full.
  */
 const WIDENED = [
-    // `fsType` can be "xfs".
-    ...["Site", "HypervisorHostArgs", "MicroVm", "Volume", "VolumeArgs", "VmModel", "VolumeModel"],
-    ...["SiteDefinition", "VmDefinition", "VolumeDefinition", "ProfileDefinition"],
-    // `backup.recipients` is optional with a bucket.
-    "ClusterDefinition",
-    // Its internal constructor takes the VMs, whose volumes have the further output `identity`.
-    "Cluster",
+  // `fsType` can be "xfs".
+  ...["Site", "HypervisorHostArgs", "MicroVm", "Volume", "VolumeArgs", "VmModel", "VolumeModel"],
+  ...["SiteDefinition", "VmDefinition", "VolumeDefinition", "ProfileDefinition"],
+  // `backup.recipients` is optional with a bucket.
+  "ClusterDefinition",
+  // Its internal constructor takes the VMs, whose volumes have the further output `identity`.
+  "Cluster",
 ];
 
 /** Types that the manual has never named. The changelog says what replaces them. */
