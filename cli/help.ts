@@ -31,6 +31,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
+  "renew-hosts": [""],
   "renew-workflows": [""],
   doctor: ["", "--no-hosts"],
   completion: [
@@ -65,8 +66,8 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "backup setup": ["s3:https://s3.example.org/backups", "--yes", "--no-deploy"],
   "backup list": ["", "--json"],
   "backup fetch": ["-o prod.age", "20261218T235800Z.tar.gz.age"],
-  "backup verify": ["prod.age --identity key.txt"],
-  "backup restore": ["prod.age --identity key.txt"],
+  "backup verify": ["", "prod.age --identity key.txt"],
+  "backup restore": [""],
   "pvc password": [""],
   "pvc backup": ["", "shop", "shop/data"],
   "pvc check": [""],
@@ -78,7 +79,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   "pvc accept": ["shop/data"],
   "pvc reattach": ["shop/data"],
   recover: ["", "--stack prod --confirm prod", "--backup prod.age --identity key.txt"],
-  restore: ["prod.age --identity key.txt"],
+  restore: ["", "20261218T235800Z.tar.gz.age", "prod.age --identity key.txt"],
 };
 
 const CREDENTIALS = `

@@ -25,7 +25,7 @@ import {
   addCompletionCommands,
   addGuestKeyCommand,
   addInitCommand,
-  addRenewWorkflowsCommand,
+  addRenewCommands,
 } from "./commandLine/setUp";
 import { addHelpExamples, commandWithProgram, fullCommandName, listAllCommands } from "./help";
 
@@ -81,7 +81,7 @@ export function makeProgram(
   addCheckCommands(program, invocation);
   addGuestKeyCommand(program, invocation);
   addCompletionCommands(program, invocation);
-  addRenewWorkflowsCommand(program, invocation);
+  addRenewCommands(program, invocation);
   addDailyCommands(program.commandsGroup("Every day:"), invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);

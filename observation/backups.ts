@@ -31,7 +31,7 @@ export interface BackupOnHost {
 /**
  * A host reports this name, and it becomes a file name on other machines. So it must be checked.
  */
-const NAME = /^\d{8}T\d{6}Z\.tar\.gz\.age$/;
+export const isBackupName = (name: string): boolean => /^\d{8}T\d{6}Z\.tar\.gz\.age$/.test(name);
 
 /** Lists the backups on a hypervisor, the oldest first. */
 export async function listOn(pool: BackupHosts, call: Call, host: string): Promise<BackupOnHost[]> {
@@ -44,7 +44,7 @@ export async function listOn(pool: BackupHosts, call: Call, host: string): Promi
       bytes: Number(bytes),
       isKept: where === "kept",
     }))
-    .filter(({ name }) => NAME.test(name))
+    .filter(({ name }) => isBackupName(name))
     .sort(compareByName);
 }
 

@@ -5,6 +5,13 @@ import type { ExitCode } from "../../operations/terminal/errors";
 import type { JsonFlag } from "../../operations/terminal/terminal";
 import type { CliContext } from "./invocation";
 
+const BACKUP_HELP = "a file, or a name from backup list; default: the newest";
+const IDENTITY_HELP = "a private age or SSH key; default: the keys of the stack and your own";
+
+interface IdentityFlag {
+  identity?: string;
+}
+
 export function addBackupCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
   const backups = program
@@ -57,13 +64,19 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   backups
     .command("verify")
     .alias("check")
-    .description("check that a cluster can be restored from a backup; contacts no host")
-    .argument("<file>", "a backup, as backup fetch writes it")
-    .requiredOption("--identity <file>", "a private age or SSH key that opens the backup")
+    .description("check that a cluster can be restored from a backup")
+    .argument("[file]", BACKUP_HELP)
+    .option("--identity <file>", IDENTITY_HELP)
     .option("--json", "print the result as JSON")
-    .action(async (file: string, { identity, ...flags }: { identity: string } & JsonFlag) => {
+    .action(async (backup: string | undefined, { identity, ...flags }: IdentityFlag & JsonFlag) => {
       const { backupVerifyCommand } = await import("../../operations/backups/cluster/backup.js");
-      end(await backupVerifyCommand(terminal, { file, identity }, flags));
+      const { withChosenBackup } = await import("../../operations/backups/cluster/choice.js");
+      const choice = { backup, identity, command: "backup verify", findStack: shared };
+      end(
+        await withChosenBackup(terminal, choice, (chosen) =>
+          backupVerifyCommand(terminal, chosen, flags),
+        ),
+      );
     });
   addRestoreCommand(backups, context);
 
@@ -96,13 +109,30 @@ function addRestoreCommand(parent: Command, { terminal, withStack, end }: CliCon
   parent
     .command("restore")
     .description("restore the cluster's Kubernetes objects from a backup")
-    .argument("<file>", "a backup, as backup fetch writes it")
-    .requiredOption("--identity <file>", "a private age or SSH key that opens the backup")
+    .argument("[file]", BACKUP_HELP)
+    .option("--identity <file>", IDENTITY_HELP)
     .option("-y, --yes", "do not ask")
     .option("--force", "with --yes: restore even if more than half of the controllers still work")
-    .action(async (file: string, flags: { identity: string; yes?: boolean; force?: boolean }) => {
-      const { identity, yes = false, force = false } = flags;
-      const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");
-      end(await restoreCommand(terminal, { file, identity }, await withStack({ yes, force })));
-    });
+    .action(
+      async (
+        backup: string | undefined,
+        given: IdentityFlag & { yes?: boolean; force?: boolean },
+      ) => {
+        const { identity, yes = false, force = false } = given;
+        const { restoreCommand } = await import("../../operations/backups/cluster/restore.js");
+        const { withChosenBackup } = await import("../../operations/backups/cluster/choice.js");
+        const flags = await withStack({ yes, force });
+        const choice = {
+          backup,
+          identity,
+          command: "restore",
+          findStack: () => Promise.resolve(flags),
+        };
+        end(
+          await withChosenBackup(terminal, choice, (chosen) =>
+            restoreCommand(terminal, chosen, flags),
+          ),
+        );
+      },
+    );
 }

@@ -18,8 +18,8 @@ const FOR_CLAIM = new Map<string, Counterpart>([
 
 const FOR_FILE = new Map<string, Counterpart>([
   ["pvc list", () => "backup list"],
-  ["pvc check", (file) => `backup check ${file} --identity KEYFILE`],
-  ["pvc restore", (file) => `restore ${file} --identity KEYFILE`],
+  ["pvc check", (file) => `backup check ${file}`],
+  ["pvc restore", (file) => `restore ${file}`],
 ]);
 
 /**

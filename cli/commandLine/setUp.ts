@@ -106,10 +106,15 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
     });
 }
 
-export function addRenewWorkflowsCommand(
-  program: Command,
-  { terminal, place, end }: CliContext,
-): void {
+export function addRenewCommands(program: Command, { terminal, place, end }: CliContext): void {
+  program
+    .command("renew-hosts")
+    .description("update the modules in hosts/ to the versions in flake.lock")
+    .action(async () => {
+      const { renewHostsCommand } = await import("../../operations/setup/renewHosts.js");
+      end(renewHostsCommand(terminal, place().directory));
+    });
+
   program
     .command("renew-workflows")
     .description("update your CI workflows to this version, and keep your edits")

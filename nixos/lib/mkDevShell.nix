@@ -13,6 +13,26 @@ let
   ];
   # Pulumi's installer writes there. It must come before an older Pulumi of the system.
   installed = if pulumi == [ ] then "$HOME/.pulumi/bin:" else "";
+
+  # Tells `pulumi` and `sops` where `init` has saved the project's keys, unless you have set your
+  # own. PULUMI_MICROVM_SHELL_PASSPHRASE_FILE keeps `pulumi-microvm` from using this passphrase for
+  # another project.
+  savedKeys = ''
+    useSavedKeys() {
+      local config="''${XDG_CONFIG_HOME:-$HOME/.config}" project passphrase ageKey
+      project=$(sed -n 's/^name:[^[:alnum:]_.-]*\([[:alnum:]_.-]*\).*/\1/p' Pulumi.yaml)
+      passphrase="$config/pulumi-microvm/$project.passphrase"
+      ageKey="$config/sops/age/$project.agekey"
+      if [ -f "$passphrase" ] &&
+        [ -z "''${PULUMI_CONFIG_PASSPHRASE+set}''${PULUMI_CONFIG_PASSPHRASE_FILE-}" ]; then
+        export PULUMI_CONFIG_PASSPHRASE_FILE="$passphrase"
+        export PULUMI_MICROVM_SHELL_PASSPHRASE_FILE="$passphrase"
+      fi
+      if [ -f "$ageKey" ]; then export SOPS_AGE_KEY_FILE="''${SOPS_AGE_KEY_FILE:-$ageKey}"; fi
+    }
+    if [ -f Pulumi.yaml ]; then useSavedKeys; fi
+    unset -f useSavedKeys
+  '';
 in
 pkgs.mkShell {
   packages = [
@@ -43,5 +63,6 @@ pkgs.mkShell {
   # `pulumi-microvm` is a program of the project's npm packages.
   shellHook = ''
     export PATH="${installed}$PATH:$PWD/node_modules/.bin:$HOME/.pulumi/bin"
+    ${savedKeys}
   '';
 }

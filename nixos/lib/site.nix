@@ -136,12 +136,18 @@ let
   # The options of a VM. The profile is not among them: it only selects modules.
   guestSettings =
     machine:
+    { config, ... }:
     {
       _file = "site.json, machine ${machine.name}";
       networking = { inherit (machine) hostName; };
       microvm = {
         inherit (machine) vcpu;
-        mem = machine.memoryMiB;
+        # QEMU hangs with exactly 2GiB: https://github.com/microvm-nix/microvm.nix/issues/171
+        mem =
+          if machine.memoryMiB == 2048 && config.microvm.hypervisor == "qemu" then
+            2047
+          else
+            machine.memoryMiB;
       }
       // (if machine ? vsockCid then { vsock.cid = machine.vsockCid; } else { });
       microvm-guest = {

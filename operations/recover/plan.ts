@@ -209,10 +209,13 @@ async function chooseClusterBackup(
   const { members, recorded } = survey;
   const stated = cluster?.caFingerprint && withFingerprintColons(cluster.caFingerprint);
   const ofSurvivor = members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint;
+  const { scratch, flags, model } = search;
+  const secrets = await stackSecrets(flags);
+  const usual = findBackupIdentities(scratch, secrets, model.credentials.identityFiles);
   const wanted = {
     name: cluster?.name ?? "",
     caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
-    identities: findBackupIdentities(search, await stackSecrets(search.flags), identity),
+    identities: identity === undefined ? usual : [identity, ...usual],
   };
   const sources = await listClusterBackupsToTry(
     context,

@@ -9,9 +9,7 @@ import type { SiteLosses, SiteSurvey } from "./losses";
 import { unreadHostRemedy } from "./site";
 
 const REPEAT = "and repeat this command.";
-const GO_BACK =
-  `To go back to a backup all the same: ${ownCommand("backup fetch")}\n  ` +
-  `Then: ${ownCommand("restore FILE --identity KEYFILE")}`;
+const GO_BACK = `To go back to a backup all the same: ${ownCommand("restore")}`;
 
 /** A host in maintenance is neither read nor gone, so nothing can be said about its data. */
 export function refuseClosedSite({ hypervisors, vms }: SiteModel, isIntact: boolean): void {

@@ -14,11 +14,18 @@ let added: string | undefined;
 /** For messages. */
 let currentProject = "PROJECT";
 
+/** The file that the dev shell has set, for its own project: nixos/lib/mkDevShell.nix. */
+const fileOfShell = (): string | undefined => process.env["PULUMI_MICROVM_SHELL_PASSPHRASE_FILE"];
+
+/** The file in PULUMI_CONFIG_PASSPHRASE_FILE, unless we or the dev shell have set it. */
+function fileOfUser(): string | undefined {
+  const file = process.env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  return file === added || file === fileOfShell() ? undefined : file;
+}
+
 /** Where `init` saves the passphrase. Undefined if the user has set a passphrase or a file. */
 export function defaultPassphraseFile(project = currentProject): string | undefined {
-  const { env } = process;
-  const file = env["PULUMI_CONFIG_PASSPHRASE_FILE"];
-  if ("PULUMI_CONFIG_PASSPHRASE" in env || (file && file !== added)) return undefined;
+  if ("PULUMI_CONFIG_PASSPHRASE" in process.env || fileOfUser()) return undefined;
   return join(xdgConfigHome(), "pulumi-microvm", `${project}.passphrase`);
 }
 
@@ -29,12 +36,13 @@ export function savedPassphraseFile(project: string): string | undefined {
 }
 
 /** The file that `useSavedPassphrase` has passed on. The user's shell lacks it. */
-export const injectedPassphraseFile = (): string | undefined => added;
+export const injectedPassphraseFile = (): string | undefined =>
+  added === fileOfShell() ? undefined : added;
 
 /** Passes that file to each `pulumi` that this process starts, in place of another project's. */
 export function useSavedPassphrase(project: string): void {
   const { env } = process;
-  if (env["PULUMI_CONFIG_PASSPHRASE_FILE"] === added) delete env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  if (fileOfUser() === undefined) delete env["PULUMI_CONFIG_PASSPHRASE_FILE"];
   currentProject = project;
   added = savedPassphraseFile(project);
   if (added !== undefined) env["PULUMI_CONFIG_PASSPHRASE_FILE"] = added;

@@ -142,8 +142,8 @@ export interface VmDefinition {
    */
   import?: boolean | undefined;
   /**
-   * true: Pulumi refuses to delete this VM until protect is false. It does not cover
-   * its volumes: set protect on each. Default: false.
+   * true: Pulumi refuses to delete this VM and its volumes until protect is false.
+   * Default: false.
    */
   protect?: boolean | undefined;
   /**
@@ -170,8 +170,8 @@ export interface VmDefinition {
   /** Number of virtual CPUs. Required, here or in the profile. */
   vcpu?: number | undefined;
   /**
-   * Memory of the guest. Required, here or in the profile. With QEMU not exactly
-   * 2GiB, because it hangs with that.
+   * Memory of the guest. Required, here or in the profile. QEMU hangs with exactly
+   * 2GiB, so it gets 2047MiB instead.
    */
   memory?: string | undefined;
   /**
@@ -254,8 +254,8 @@ export interface VolumeDefinition {
    */
   onDelete?: "retain" | "trash" | "delete" | undefined;
   /**
-   * true: Pulumi refuses to delete this volume until protect is false. Default:
-   * false.
+   * true: Pulumi refuses to delete this volume until protect is false. Default: that
+   * of its VM.
    */
   protect?: boolean | undefined;
   /**
@@ -435,8 +435,8 @@ export interface ProfileDefinition {
   /** Number of virtual CPUs. Required, here or in the profile. */
   vcpu?: number | undefined;
   /**
-   * Memory of the guest. Required, here or in the profile. With QEMU not exactly
-   * 2GiB, because it hangs with that.
+   * Memory of the guest. Required, here or in the profile. QEMU hangs with exactly
+   * 2GiB, so it gets 2047MiB instead.
    */
   memory?: string | undefined;
   /**
@@ -507,8 +507,8 @@ export interface ProfileDefinition {
      */
     onDelete?: "retain" | "trash" | "delete" | undefined;
     /**
-     * true: Pulumi refuses to delete this volume until protect is false. Default:
-     * false.
+     * true: Pulumi refuses to delete this volume until protect is false. Default: that
+     * of its VM.
      */
     protect?: boolean | undefined;
   } | null | undefined> | undefined;

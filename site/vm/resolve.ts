@@ -54,7 +54,7 @@ function resolveVm(site: Cursor, { name, place, number }: VmEntry, networks: rea
     ...resolveVmRunning(site, own),
     hostName: withDefault(own.hostName, name),
     volumes: merged(place.at("volumes"), profile.at("volumes")).map((volume) =>
-      resolveVolume(volume, name, own.renamedFrom.value),
+      resolveVolume(volume, name, own.renamedFrom.value, own.protect.value),
     ),
     shares: merged(place.at("shares"), profile.at("shares")).map(resolveShare),
     origin: { place, number, profile, card: card.origin },
@@ -83,7 +83,12 @@ function merged(own: Cursor, base: Cursor): Entry[] {
 }
 
 /** The VM's volume overrides its profile's key by key. */
-function resolveVolume({ name, own, base }: Entry, vm: string, renamedFrom: string | undefined) {
+function resolveVolume(
+  { name, own, base }: Entry,
+  vm: string,
+  renamedFrom: string | undefined,
+  isVmProtected = false,
+) {
   const keys = read(VOLUME_SITE_KEYS, own, base);
   // A deployed volume gets the label that it has instead: components/volumeLabels.ts.
   const label = `${renamedFrom ?? vm}-${name}`;
@@ -91,6 +96,7 @@ function resolveVolume({ name, own, base }: Entry, vm: string, renamedFrom: stri
   return {
     name,
     ...keys,
+    protect: withDefault(keys.protect, isVmProtected),
     image: withDefault(keys.image, defaultImagePath(vm, name)),
     label: withDefault(keys.label, label.length <= longest ? label : name.slice(0, longest)),
     isLabelDerived: keys.label.isStated ? undefined : true,

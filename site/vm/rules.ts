@@ -111,7 +111,7 @@ function checkWipe({ name, fsType, protect, wipe: { path, value } }: VolumeDraft
   const isRaw = fsType.value === "none";
   if (value === undefined || fsType.isFaulty || (isRaw && protect.value !== true)) return [];
   const [why, remedy] = isRaw
-    ? ["is protected", "remove protect for the run that erases it, or remove wipe"]
+    ? ["is protected", "set its protect: false for the run that erases it, or remove wipe"]
     : ["has a file system, and only raw volumes are erased", "remove wipe"];
   return [{ path, code: "inconsistent", what: `the volume ${name} ${why}`, remedy }];
 }

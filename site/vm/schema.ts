@@ -39,7 +39,10 @@ const VOLUME_OF_PROFILE = {
     "What happens to the image when the volume is removed from the site. retain (default) " +
       "keeps it, trash moves it to the trash directory, delete deletes it.",
   ),
-  protect: flag(false, "true: Pulumi refuses to delete this volume until protect is false."),
+  protect: key(
+    z.boolean(),
+    "true: Pulumi refuses to delete this volume until protect is false. Default: that of its VM.",
+  ),
 };
 
 /** A profile has no `wipe`, so that one text cannot erase the disks of several VMs. */
@@ -72,8 +75,8 @@ export const VM_PROFILE_KEYS = {
     "Number of virtual CPUs. Required, here or in the profile.",
   ).requiredByRule(),
   memory: sizeKey(
-    "Memory of the guest. Required, here or in the profile. With QEMU not exactly 2GiB, because " +
-      "it hangs with that.",
+    "Memory of the guest. Required, here or in the profile. QEMU hangs with exactly 2GiB, so " +
+      "it gets 2047MiB instead.",
   ).requiredByRule(),
   memoryTarget: sizeKey(
     "Memory that the balloon leaves to the guest; at most memory. A change needs no restart. " +
@@ -141,8 +144,7 @@ export const VM_SITE_KEYS = {
   ),
   protect: flag(
     false,
-    "true: Pulumi refuses to delete this VM until protect is false. It does not cover its " +
-      "volumes: set protect on each.",
+    "true: Pulumi refuses to delete this VM and its volumes until protect is false.",
   ),
   renamedFrom: key(
     scalar.nameSchema,

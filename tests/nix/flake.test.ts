@@ -1,4 +1,5 @@
 /** The flake and its template. */
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
@@ -7,6 +8,7 @@ import { parseEvaluation } from "../../evaluation/evaluate";
 import { checkout } from "../../lab/paths";
 import { loadSite } from "../siteFiles";
 import { siteFilesForNix } from "../../site/siteJson";
+import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 import { evaluate, evaluateWithWarnings, instantiate } from "./nix";
 
 const SKIPPED = new Set(["node_modules", "bin", ".git", ".site"]);
@@ -171,4 +173,30 @@ test.each([
     })).shellHook
   `);
   expect(String(hook).includes('PATH="$HOME/.pulumi/bin:$PATH')).toBe(isFirst);
+});
+
+test("the shell names the saved keys of its project, and keeps your own", () => {
+  const hook = evaluate(`(import ${checkout}/nixos/lib/mkDevShell.nix t.shellPackages).shellHook`);
+  const home = treeOf({
+    "Pulumi.yaml": '# name: other\nname: "my-site" # ours\nruntime:\n  name: nodejs\n',
+    ".config/pulumi-microvm/my-site.passphrase": "phrase",
+    ".config/sops/age/my-site.agekey": "key",
+  });
+  const enter = (own: object = {}): string =>
+    execFileSync(
+      "bash",
+      [
+        "--norc",
+        "-euc",
+        `${String(hook)}\necho "\${PULUMI_CONFIG_PASSPHRASE_FILE-}|\${SOPS_AGE_KEY_FILE-}"`,
+      ],
+      { cwd: home, env: { HOME: home, PATH: process.env["PATH"], ...own }, encoding: "utf8" },
+    ).trim();
+  expect(enter().replaceAll(home, "~")).toBe(
+    "~/.config/pulumi-microvm/my-site.passphrase|~/.config/sops/age/my-site.agekey",
+  );
+  expect(enter({ PULUMI_CONFIG_PASSPHRASE_FILE: "a", SOPS_AGE_KEY_FILE: "b" })).toBe("a|b");
+  expect(enter({ PULUMI_CONFIG_PASSPHRASE: "" })).toMatch(/^\|/);
+  expect(enter({ XDG_CONFIG_HOME: `${home}/empty` })).toBe("|");
+  removeTrees();
 });

@@ -117,6 +117,18 @@ describe("the machines of stacks/lab.yaml", () => {
     expect(evaluate(failing, site)).toEqual({ kc1: [], kw1: [], kw2: [] });
   });
 
+  test("exactly 2GiB is rounded only for QEMU", () => {
+    const found = evaluate(
+      `let
+        machines = builtins.mapAttrs (_: one: one // { memoryMiB = 2048; }) site.machines;
+        modules.machines.kw2 = { microvm.hypervisor = "cloud-hypervisor"; };
+      in builtins.mapAttrs (_: c: [ c.microvm.mem (t.failing c) ])
+        (t.systems (site // { inherit machines; }) modules).machines`,
+      site,
+    );
+    expect(found).toEqual({ kc1: [2047, []], kw1: [2047, []], kw2: [2048, []] });
+  });
+
   test("a k0s node without /var on a disk is rejected", () => {
     const bare = edited("lab", (text) => text.replaceAll(", mountPoint: /var", ""));
     const lost = [expect.stringContaining("add a volume with the mount point /var")];

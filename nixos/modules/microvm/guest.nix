@@ -488,7 +488,7 @@ in
             + "hypervisor, so a VM cannot have its store on a disk; remove microvm.storeOnDisk.";
         }
         {
-          # https://github.com/microvm-nix/microvm.nix/issues/171
+          # For a flake without mkSite, which rounds this size (lib/site.nix).
           assertion = config.microvm.hypervisor != "qemu" || config.microvm.mem != 2048;
           message =
             "VM ${cfg.name}: QEMU hangs with exactly 2GiB of memory; set another size, such as "

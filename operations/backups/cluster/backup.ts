@@ -8,7 +8,7 @@ import { ownCommand } from "../../../contract/commands";
 import { plural } from "../../../contract/plural";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { listBackups } from "../../../observation/backups";
-import type { ClusterBackup, BackupListing } from "../../../observation/backups";
+import type { ClusterBackup } from "../../../observation/backups";
 import { backUpCluster, fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { withStackCluster } from "../../stack/cluster";
@@ -18,8 +18,9 @@ import type { StackFlags } from "../../terminal/target";
 import { printJson } from "../../terminal/terminal";
 import type { JsonFlag, Terminal } from "../../terminal/terminal";
 import { moveFileAside, tempPathBeside } from "../../terminal/userFile";
-import { verifyBackup } from "./archive";
-import type { Sealed, VerifiedBackup } from "./archive";
+import type { VerifiedBackup } from "./archive";
+import { chooseBackup } from "./choice";
+import type { ChosenBackup } from "./choice";
 
 /** How a backup begins. A fetch may replace an earlier one. */
 const AGE_HEADER = "age-encryption.org/v1\n";
@@ -86,7 +87,7 @@ export function backupFetchCommand(
   flags: BackupFetchFlags,
 ): Promise<ExitCode> {
   return withStackCluster(terminal, flags, async ({ context }) => {
-    const found = choose(await listBackups(context.pool, context), name);
+    const found = chooseBackup(await listBackups(context.pool, context), name, "backup fetch");
     const path = resolve(flags.output ?? found.name);
     const part = tempPathBeside(path);
     const fd = openPrivately(part);
@@ -98,28 +99,10 @@ export function backupFetchCommand(
     } finally {
       rmSync(part, { force: true });
     }
-    terminal.print(`${path} is written. Check it with a recipient's key: ${backupCheckHint(path)}`);
+    const check = ownCommand(`backup verify ${shellWord(path)}`);
+    terminal.print(`${path} is written. Check it: ${check}`);
     return EXIT.done;
   });
-}
-
-/** Without a name, throws if a hypervisor that was not read may have a newer backup. */
-function choose({ backups, unread }: BackupListing, name: string | undefined): ClusterBackup {
-  const found = backups.findLast((one) => name === undefined || one.name === name);
-  const away = unread.size === 0 ? "" : `; not read: ${[...unread.keys()].join(", ")}`;
-  if (found === undefined) {
-    throw new CliError(
-      `there is no backup${name === undefined ? "" : ` ${name}`}${away}`,
-      EXIT.failed,
-      `${ownCommand("backup list")} shows all.`,
-    );
-  }
-  if (name !== undefined || unread.size === 0) return found;
-  throw new CliError(
-    `there may be a newer backup than ${found.name}${away}`,
-    EXIT.failed,
-    `To fetch this one all the same: ${ownCommand(`backup fetch ${found.name}`)}`,
-  );
 }
 
 /**
@@ -135,27 +118,23 @@ function openPrivately(file: string): number {
   }
 }
 
-export const backupCheckHint = (file: string): string =>
-  ownCommand(`backup verify ${shellWord(file)} --identity KEYFILE`);
-
-/** Checks that a cluster can be restored from the backup. Contacts no host. */
+/** Checks that a cluster can be restored from the backup. */
 export async function backupVerifyCommand(
   terminal: Terminal,
-  sealed: Sealed,
+  { title, verify }: ChosenBackup,
   { json }: JsonFlag,
 ): Promise<ExitCode> {
-  const { file } = sealed;
   try {
-    const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
+    const { verified } = await verify();
     const { cluster, caFingerprint, address, made, snapshotBytes } = verified;
     const backup = { cluster, caFingerprint, address, made, snapshotBytes };
-    if (json) printJson(terminal, { file, backup, findings: [] });
-    else terminal.print(`${file} is whole: ${describeBackup(verified)}`);
+    if (json) printJson(terminal, { file: title, backup, findings: [] });
+    else terminal.print(`${title} is whole: ${describeBackup(verified)}`);
     return EXIT.done;
   } catch (error) {
     if (!json || !isFindingError(error)) throw error;
     const findings = [{ what: error.message, remedy: error.remedy ?? "" }];
-    printJson(terminal, { file, backup: null, findings });
+    printJson(terminal, { file: title, backup: null, findings });
     return EXIT.findings;
   }
 }

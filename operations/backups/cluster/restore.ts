@@ -1,4 +1,4 @@
-/** `pulumi-microvm restore FILE`: restores a cluster that has lost its quorum or all its data. */
+/** `pulumi-microvm restore`: restores a cluster that has lost its quorum or all its data. */
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { pipeline } from "node:stream/promises";
@@ -14,9 +14,10 @@ import type { ExitCode } from "../../terminal/errors";
 import { confirmByTypingName } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
-import { backupChangedError, openBackup, verifyBackup } from "./archive";
-import type { Sealed, VerifiedBackup } from "./archive";
+import { backupChangedError, openBackup } from "./archive";
+import type { VerifiedBackup } from "./archive";
 import { describeBackup, backupTime } from "./backup";
+import type { ChosenBackup } from "./choice";
 
 export interface RestoreFlags extends StackFlags {
   /** Do not ask. */
@@ -27,21 +28,21 @@ export interface RestoreFlags extends StackFlags {
 
 export async function restoreCommand(
   terminal: Terminal,
-  sealed: Sealed,
+  { file, title, verify }: ChosenBackup,
   flags: RestoreFlags,
 ): Promise<ExitCode> {
-  // Reads the whole backup before a host is contacted.
-  const digest = await digestOfFile(sealed.file);
-  const verified = await terminal.during("reading the backup", () => verifyBackup(sealed));
+  // Reads the whole backup before anything changes.
+  const digest = await digestOfFile(file);
+  const { sealed, verified } = await verify();
   return withStackCluster(terminal, flags, async ({ context, caFingerprint, state }) => {
     const { stack } = parseUrn(context.urn);
     await context.pool.clusterLock.requireFree(context, "restore");
     const plan = await planClusterRestore(context, verified, caFingerprint);
     refuseRestoreWithQuorum(plan, flags);
-    terminal.note(losses(stack, sealed, verified, plan));
+    terminal.note(losses(stack, title, verified, plan));
     if (!flags.yes) await confirm(terminal, stack, verified.cluster, plan, context.signal);
     // The archive refuses other content too, but only at its end, when k0s is stopped already.
-    if ((await digestOfFile(sealed.file)) !== digest) throw backupChangedError(sealed);
+    if ((await digestOfFile(file)) !== digest) throw backupChangedError(sealed);
     const archive = () => openBackup(sealed, plan.target.address, verified);
     const failed = await context.pool.clusterLock.hold(
       context,
@@ -70,13 +71,13 @@ function digestOfFile(file: string): Promise<string | undefined> {
 
 function losses(
   stack: string,
-  { file }: Sealed,
+  title: string,
   verified: VerifiedBackup,
   { target, others }: ClusterRestorePlan,
 ): string {
   const names = [target, ...others].map(({ name }) => name).sort();
   return [
-    `${file}: ${describeBackup(verified)}`,
+    `${title}: ${describeBackup(verified)}`,
     `In the stack ${stack}, k0s stops on ${names.join(", ")}.`,
     `What the cluster has stored since ${backupTime(verified)} is lost.`,
     "Data of the controllers is moved to /var/lib/k0s/left-TIME there, and not deleted.",

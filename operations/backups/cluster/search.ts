@@ -19,6 +19,8 @@ import type { BucketSite, OpenRepository } from "./bucket";
 import { chooseClusterLine } from "./lines";
 import type { AbandonedController, ClusterBackupName } from "./lines";
 
+const ADD_KEY_REMEDY = "Add the key of a recipient: --identity KEYFILE";
+
 export interface BackupSearch extends BucketSite {
   /** Goes on without what cannot be opened. */
   skipsUnreadable: boolean;
@@ -110,11 +112,11 @@ export async function listClusterBackupsToTry(
   return own;
 }
 
-/** The files with the keys to try: the given one, the stack's, the manual's, and those of SSH. */
+/** The files with the keys to try: the stack's, the manual's, and those of SSH. */
 export function findBackupIdentities(
-  { scratch, model }: Pick<BackupSearch, "scratch" | "model">,
+  scratch: string,
   secrets: ReadonlyMap<string, string>,
-  given?: string,
+  sshFiles: readonly string[] = [],
 ): string[] {
   const ofStack = (name: string): string => {
     const key = secrets.get(name);
@@ -126,9 +128,9 @@ export function findBackupIdentities(
     join(xdgConfigHome(), "pulumi-microvm", "backup-key.txt"),
     ofStack("sshPrivateKey"),
     ...["id_ed25519", "id_rsa"].map((name) => join(homedir(), ".ssh", name)),
-    ...model.credentials.identityFiles.filter((file) => !file.endsWith(".pub")),
+    ...sshFiles.filter((file) => !file.endsWith(".pub")),
   ];
-  return [...(given === undefined ? [] : [given]), ...usual.filter((file) => existsSync(file))];
+  return usual.filter((file) => existsSync(file));
 }
 
 export interface WantedCluster {
@@ -156,9 +158,8 @@ export async function openNewestClusterBackup(
       search.remarks.push(`Passed over: the backups of the cluster with the CA ${caFingerprint}`);
     } catch (error) {
       const what = errorText(error).replaceAll(file, title);
-      const remedy = "Add the key of a recipient: --identity KEYFILE";
       const isDamaged = error instanceof CliError && error.exitCode === EXIT.findings;
-      if (error instanceof BackupKeyError) passOver(search, what, remedy);
+      if (error instanceof BackupKeyError) passOver(search, what, ADD_KEY_REMEDY);
       else if (isDamaged) search.remarks.push(`Passed over: ${what}`);
       else passOver(search, error);
     }
@@ -166,7 +167,8 @@ export async function openNewestClusterBackup(
   return undefined;
 }
 
-async function verifyWithAnyKey(
+/** Reads the whole backup, with the first key that opens it. */
+export async function verifyWithAnyKey(
   file: string,
   identities: readonly string[],
 ): Promise<Omit<OpenedClusterBackup, "place">> {
@@ -177,7 +179,8 @@ async function verifyWithAnyKey(
       if (!(error instanceof BackupKeyError && error.isOtherKey)) throw error;
     }
   }
-  throw new BackupKeyError(`no key of the stack or of this machine opens ${file}`, "", true);
+  const what = `no key of the stack or of this machine opens ${file}`;
+  throw new BackupKeyError(what, ADD_KEY_REMEDY, true);
 }
 
 export interface ClaimBackupsInBucket {

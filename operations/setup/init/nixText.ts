@@ -254,10 +254,10 @@ const lockFile = z.object({
   ),
 });
 
-/** A Nix expression for the source of microvm.nix that a flake.lock pins. */
-export function microvmNixFetcher(lock: string): string | undefined {
+/** A Nix expression for the source that a flake.lock pins for an input. */
+export function lockedFetcher(lock: string, input: string): string | undefined {
   const { root, nodes } = lockFile.parse(JSON.parse(lock));
-  const locked = nodes[String(nodes[root]?.inputs?.["microvm"])]?.locked ?? {};
+  const locked = nodes[String(nodes[root]?.inputs?.[input])]?.locked ?? {};
   const { type, owner = "", repo = "", rev = "", url = "", narHash = "", path = "" } = locked;
   const tarball = (from: string): string =>
     fetcher("fetchTarball", `url = ${nixString(from)}`, `sha256 = ${nixString(narHash)}`);

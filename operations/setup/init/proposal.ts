@@ -126,13 +126,11 @@ function vmIn(host: NewHost, kind: ProposedRole, room: VmSize, allowsCeph: boole
   const forAddOns = kind === "worker" ? Math.min(ADD_ON_WORKER_MIB, room.memoryMiB) : 0;
   const needed = isForCeph ? CEPH_WORKER_MIB : forAddOns;
   const wanted = Math.max(needed, (room.memoryMiB - spareMiB(host)) * share);
-  const memoryMiB = within("memoryMiB", wanted, MIB_PER_GIB / 2);
   return {
     kind,
     host,
     vcpu: Math.min(most.vcpu, room.vcpu),
-    // QEMU hangs with exactly 2 GiB.
-    memoryMiB: memoryMiB === 2 * MIB_PER_GIB ? memoryMiB - 128 : memoryMiB,
+    memoryMiB: within("memoryMiB", wanted, MIB_PER_GIB / 2),
     // Only a worker needs much from the start, for the images of its containers.
     diskMiB: within("diskMiB", room.diskMiB * (kind === "worker" ? share : share / 2), MIB_PER_GIB),
   };

@@ -6,7 +6,7 @@ import { isProgramMissing, outputOf } from "../../../base/process";
 import { errorText } from "../../terminal/errors";
 import type { Terminal } from "../../terminal/terminal";
 import type { NewHost } from "./hosts";
-import { hostLines, microvmNixFetcher } from "./nixText";
+import { hostLines, lockedFetcher } from "./nixText";
 import type { GitPin } from "./pin";
 import { hostModulePath, writeMissingFiles } from "./repository";
 import { ensureStack } from "./stack";
@@ -83,7 +83,7 @@ async function lock({ directory: cwd, kept, pin }: ProjectSetup): Promise<void> 
   const features = ["--extra-experimental-features", "nix-command flakes"];
   await outputOf("nix", ["flake", "lock", ...features], { cwd });
   if (kept.length === 0) return;
-  const microvm = microvmNixFetcher(readFileSync(join(cwd, "flake.lock"), "utf8"));
+  const microvm = lockedFetcher(readFileSync(join(cwd, "flake.lock"), "utf8"), "microvm");
   if (microvm === undefined) {
     throw new Error("flake.lock pins no input microvm that a host can fetch; add it to flake.nix");
   }

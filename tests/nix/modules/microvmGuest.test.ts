@@ -1,5 +1,4 @@
 /** The module microvm-guest: the system of a VM. options.nix declares the options that it uses. */
-import { documented } from "../../troubleshooting";
 import { execFileSync } from "node:child_process";
 import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -220,9 +219,9 @@ describe("microvm-guest", () => {
     expect(String(failing)).toMatch(/^VM kw1: .*;.*\.$/);
   });
 
-  test("refuses 2GiB with QEMU as the manual says", () => {
+  test("refuses 2GiB with QEMU", () => {
     const failing = evaluate(`t.failing (t.guest [ ${kw1} { microvm.mem = 2048; } ])`);
-    expect(failing).toEqual([expect.stringMatching(documented("memory of 2 GiB"))]);
+    expect(failing).toEqual([expect.stringContaining("QEMU hangs with exactly 2GiB")]);
   });
 
   test.each([

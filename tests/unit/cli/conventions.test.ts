@@ -57,9 +57,9 @@ test.each([
   ["backup shop/data", "pvc backup shop/data"],
   ["backup list shop/data", "pvc list shop/data"],
   ["backup check shop/data", "pvc check"],
-  ["pvc restore prod.age", "restore prod.age --identity KEYFILE"],
-  ["pvc restore --identity key old/prod.age", "restore old/prod.age --identity KEYFILE"],
-  ["pvc check prod.age", "backup check prod.age --identity KEYFILE"],
+  ["pvc restore prod.age", "restore prod.age"],
+  ["pvc restore --identity key old/prod.age", "restore old/prod.age"],
+  ["pvc check prod.age", "backup check prod.age"],
 ])("%s names %s", async (line, right) => {
   const error = await parseCommandLine([...line.split(" "), "-s", "dev"]).catch(
     (thrown: unknown) => thrown,

@@ -52,9 +52,10 @@ test("no resource is protected or has an alias by default", async () => {
   expect(aliases(all)).toEqual({});
 });
 
-test("protect of a VM protects its MicroVm, and protect of a volume its Volume", async () => {
-  const vm = await register(YAML.replace("    vcpu: 1", "    vcpu: 1\n    protect: true"));
-  expect(protectedOnes(vm)).toEqual(["index:MicroVm kw1"]);
+test("protect of a VM covers its volumes, unless they have their own value", async () => {
+  const site = YAML.replace("    vcpu: 1", "    vcpu: 1\n    protect: true");
+  const vm = await register(site.replace("var: { size", "var: { protect: false, size"));
+  expect(protectedOnes(vm)).toEqual(["index:Volume kw1-scratch", "index:MicroVm kw1"]);
   const volume = await register(YAML.replace("var: { size", "var: { protect: true, size"));
   expect(protectedOnes(volume)).toEqual(["index:Volume kw1-var"]);
 });

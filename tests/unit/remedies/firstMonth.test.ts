@@ -1,18 +1,14 @@
 /** Procedures of docs/operations.md, from the cluster of the first guide: one controller. */
-import { execFileSync } from "node:child_process";
 import { parse } from "yaml";
 import { z } from "zod";
-import { microvmNixFetcher } from "../../../operations/setup/init/nixText";
 import { blocks, section } from "../../documents";
 import { BALANCER, HOST_KEY } from "../../k0s/machines";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import { ipOf, members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";
 import { followProcedure } from "../../remedies/follow";
-import { removeTrees, treeOf } from "../gitops/simpleTree";
 
 afterEach(() => jest.restoreAllMocks());
-afterAll(removeTrees);
 
 const textOf = (title: string): string => section("docs/operations.md", title);
 const editsOf = (title: string): unknown[] =>
@@ -68,28 +64,11 @@ describe("a power cut", () => {
 });
 
 describe("security updates", () => {
-  const text = textOf("Security updates of hosts and VMs");
-
   test("new inputs of the flake reach each VM", async () => {
     const operator = await operatorOf(FIRST);
     const before = operator.machines.running().map(({ toplevel }) => toplevel);
     await followProcedure(operator, [{ ...FIRST, flakeLock: "updated" }]);
     const after = operator.machines.running().map(({ toplevel }) => toplevel);
     expect(new Set([...before, ...after]).size).toBe(4);
-  });
-
-  test("a host gets the pin of microvm.nix that init would write", () => {
-    const source = { type: "github", owner: "microvm-nix", repo: "microvm.nix" };
-    const locked = { ...source, rev: "0123abc", narHash: "sha256-a/b+c=" };
-    const nodes = { root: { inputs: { microvm: "microvm" } }, microvm: { locked } };
-    const lock = JSON.stringify({ root: "root", nodes });
-    const print = blocks(text, "").find((block) => block.includes("flake.lock")) ?? "false";
-    const cwd = treeOf({ "flake.lock": lock });
-    const printed = execFileSync("sh", ["-c", print], { cwd, encoding: "utf8" });
-    const value = (key: string): string => new RegExp(`${key}: .*?'(.+)'`).exec(printed)?.[1] ?? "";
-    const [pin = ""] = blocks(text, "nix");
-    const edited = pin.replace("REV", value("rev")).replace("HASH", value("narHash"));
-    const words = (nix: string): string[] => nix.trim().split(/\s+/);
-    expect(words(edited)).toEqual(words(`microvm = ${microvmNixFetcher(lock) ?? ""};`));
   });
 });

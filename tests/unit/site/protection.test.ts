@@ -23,7 +23,7 @@ test("an ordinary site protects nothing", () => {
 test("a VM is also protected under the name that the hosts still know", () => {
   const protection = protectionWith({ protect: true, renamedFrom: "old", hostName: "old" });
   expect(protection).toMatchObject({ vms: ["kw2", "old"], spared: ["kw2", "old"] });
-  expect(protectsVolume(protection, "kw2.var", "/var/lib/microvms/kw2/var.img")).toBe(false);
+  expect(protectsVolume(protection, "kw2.var", "/var/lib/microvms/kw2/var.img")).toBe(true);
 });
 
 test("a volume protects its image under any name, and spares its VM", () => {

@@ -4,7 +4,10 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { stateAccessRemedy } from "../../../../operations/pulumi/access";
 import { useProjectPassphrase } from "../../../../operations/pulumi/config";
-import { useSavedPassphrase } from "../../../../operations/terminal/passphrase";
+import {
+  injectedPassphraseFile,
+  useSavedPassphrase,
+} from "../../../../operations/terminal/passphrase";
 
 const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-passphrase-"));
 const file = join(home, "pulumi-microvm", "site.passphrase");
@@ -38,4 +41,16 @@ test("a project without its own file gets the shared one, and the remedy names i
   useSavedPassphrase("earlier");
   expect(process.env["PULUMI_CONFIG_PASSPHRASE_FILE"]).toBe(shared);
   expect(stateAccessRemedy("incorrect passphrase")).toContain("/earlier.passphrase");
+});
+
+test("the passphrase of the dev shell is not used for another project", () => {
+  const ofShell = {
+    PULUMI_CONFIG_PASSPHRASE_FILE: file,
+    PULUMI_MICROVM_SHELL_PASSPHRASE_FILE: file,
+  };
+  process.env = { XDG_CONFIG_HOME: home, ...ofShell };
+  useSavedPassphrase("site");
+  expect(injectedPassphraseFile()).toBeUndefined();
+  useSavedPassphrase("other");
+  expect(process.env["PULUMI_CONFIG_PASSPHRASE_FILE"]).toBe(shared);
 });

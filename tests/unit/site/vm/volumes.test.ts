@@ -69,7 +69,7 @@ testFaults([
         "vsockCid: 32",
         "volumes: { osd: { size: 1GiB, fsType: none, protect: true, wipe: now } }",
       ),
-    "vms.kw2.volumes.osd.wipe: the volume osd is protected; remove protect for the run",
+    "vms.kw2.volumes.osd.wipe: the volume osd is protected; set its protect: false for the run",
   ],
   [
     "a profile that erases volumes",

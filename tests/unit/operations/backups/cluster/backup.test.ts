@@ -4,10 +4,15 @@ import { X509Certificate, createHash, randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, dirname, join } from "node:path";
+import { pipeline } from "node:stream/promises";
 import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../../../operations/backups/cluster/archive";
-import { backupTime, backupCheckHint } from "../../../../../operations/backups/cluster/backup";
+import { backupTime, backupVerifyCommand } from "../../../../../operations/backups/cluster/backup";
+import { withChosenBackup } from "../../../../../operations/backups/cluster/choice";
+import { stackSecrets } from "../../../../../operations/pulumi/config";
+import { listBackups } from "../../../../../observation/backups";
+import { fetchBackup } from "../../../../../provider/backup/backups";
 import { restoreCommand } from "../../../../../operations/backups/cluster/restore";
 import { exitCodeForError } from "../../../../../operations/terminal/errors";
 import { confirmByTypingName } from "../../../../../operations/terminal/question";
@@ -17,7 +22,6 @@ import { planClusterRestore, restoreCluster } from "../../../../../provider/comm
 import { newLockHolder } from "../../../../../provider/rollout/lockHolder";
 import { contextOf, lockAnswering } from "../../../provider/context";
 import { identity } from "../../../clients/kube/apiServer";
-import { parseCommandLine } from "../../../cli/commandLine";
 
 jest.mock("../../../../../operations/terminal/question", () => ({
   confirmByTypingName: jest.fn(),
@@ -26,6 +30,12 @@ jest.mock("../../../../../operations/stack/cluster", () => ({ withStackCluster: 
 jest.mock("../../../../../provider/commands/restore", () => ({
   planClusterRestore: jest.fn(),
   restoreCluster: jest.fn(),
+}));
+jest.mock("../../../../../operations/pulumi/config", () => ({ stackSecrets: jest.fn() }));
+jest.mock("../../../../../provider/backup/backups", () => ({ fetchBackup: jest.fn() }));
+jest.mock("../../../../../observation/backups", () => ({
+  ...jest.requireActual<object>("../../../../../observation/backups"),
+  listBackups: jest.fn(),
 }));
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-backup-"));
@@ -167,7 +177,9 @@ describe("restore changes nothing", () => {
       return Promise.resolve();
     });
     const flags = { directory, stack: "prod", yes: false, force: false };
-    return restoreCommand(terminal, backup(), flags);
+    const { file, identity: key } = backup();
+    const choice = { backup: file, identity: key, command: "restore", findStack: jest.fn() };
+    return withChosenBackup(terminal, choice, (chosen) => restoreCommand(terminal, chosen, flags));
   }
 
   test("if the file is replaced while the question is open", async () => {
@@ -277,9 +289,59 @@ test("without age, the remedy is to install it", async () => {
   expect(reason).toContain("age is not on PATH");
 });
 
-test("the command that `backup fetch` prints next is complete", async () => {
-  const [program, ...words] = backupCheckHint("/tmp/cluster.tar.gz.age").split(" ");
-  expect(program).toBe("pulumi-microvm");
-  await parseCommandLine(words);
-  await expect(parseCommandLine(words.slice(0, -2))).rejects.toThrow("--identity");
+describe("without a file and a key", () => {
+  const [OLDER, NEWEST] = ["20261219T030000Z.tar.gz.age", "20261220T030000Z.tar.gz.age"];
+  const environment = { ...process.env };
+  const findStack = jest.fn(() => Promise.resolve({ directory, stack: "prod" }));
+
+  function setUp(ageKey: string, unread = new Map<string, string>()): void {
+    jest.clearAllMocks();
+    const { file } = backup();
+    const backups = [OLDER, NEWEST].map((name) => ({ name, bytes: 1, hosts: ["hv1"] }));
+    jest.mocked(listBackups).mockResolvedValue({ backups, unread });
+    jest.mocked(stackSecrets).mockResolvedValue(new Map([["ageKey", ageKey]]));
+    jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context: {} }));
+    jest
+      .mocked(fetchBackup)
+      .mockImplementation((_, __, ___, target) => pipeline([readFileSync(file)], target));
+  }
+
+  async function verify(name?: string, key?: string): Promise<string> {
+    let printed = "";
+    const terminal = { print: (text) => (printed += text), during: (_, work) => work() };
+    const choice = { backup: name, identity: key, command: "backup verify", findStack };
+    await withChosenBackup(terminal, choice, (chosen) => backupVerifyCommand(terminal, chosen, {}));
+    return printed;
+  }
+
+  beforeAll(() => Object.assign(process.env, { HOME: directory, XDG_CONFIG_HOME: directory }));
+  afterAll(() => {
+    process.env["HOME"] = environment["HOME"];
+    delete process.env["XDG_CONFIG_HOME"];
+  });
+
+  test("the stack's key opens the newest backup, a named one, or a file", async () => {
+    setUp("KEY");
+    expect(await verify()).toMatch(RegExp(`^${NEWEST} is whole`));
+    expect(await verify(OLDER)).toMatch(RegExp(`^${OLDER} is whole`));
+    expect(await verify(at("backup"))).toContain(`${at("backup")} is whole`);
+    expect(fetchBackup).toHaveBeenCalledTimes(2);
+  });
+
+  test("a silent host may have a newer backup, so the command needs the name", async () => {
+    setUp("KEY", new Map([["hv2", "no answer"]]));
+    const remedy = expect.stringContaining(`backup verify ${NEWEST}`) as unknown;
+    await expect(verify()).rejects.toMatchObject({ remedy });
+    expect(await verify(NEWEST)).toContain("is whole");
+  });
+
+  test("a backup for another key opens with that key, and a file then needs no stack", async () => {
+    setUp("OTHER");
+    const remedy = expect.stringContaining("--identity KEYFILE") as unknown;
+    await expect(verify()).rejects.toMatchObject({ remedy });
+    expect(await verify(undefined, at("key"))).toContain("is whole");
+    findStack.mockClear();
+    expect(await verify(at("backup"), at("key"))).toContain("is whole");
+    expect(findStack).not.toHaveBeenCalled();
+  });
 });

@@ -212,7 +212,7 @@ test("a worker that is too small for the add-ons gets a note", async () => {
   world.facts = memory(5);
   const { failure, out } = await flux("1");
   expect(failure).toBeUndefined();
-  expect(out).toMatch(/Note: kw1 has 1920MiB of memory\. .* need 3GiB on one worker/);
+  expect(out).toMatch(/Note: kw1 has 2GiB of memory\. .* need 3GiB on one worker/);
 });
 
 test("a site with a controller of 1 GiB gets no Ceph, and the reason", async () => {

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { hostLines, microvmNixFetcher } from "../../../../../operations/setup/init/nixText";
+import { hostLines, lockedFetcher } from "../../../../../operations/setup/init/nixText";
 import {
   installedGitPin,
   packageRoot,
@@ -96,7 +96,7 @@ test("a host gets the microvm.nix of flake.lock", () => {
     lastModified: 1,
   };
   const nodes = { root: { inputs: { microvm: "microvm_2" } }, microvm_2: { locked } };
-  expect(microvmNixFetcher(JSON.stringify({ root: "root", nodes }))).toMatch(
+  expect(lockedFetcher(JSON.stringify({ root: "root", nodes }), "microvm")).toMatch(
     new RegExp(`url = "https://github.com/o/r/archive/${REV}.tar.gz";\\s+sha256 = "sha256-x";`),
   );
 });

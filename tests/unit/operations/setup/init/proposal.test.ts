@@ -290,7 +290,6 @@ describe("the cluster", () => {
         expect(memoryMiB).toBeGreaterThanOrEqual(allowsCeph ? 1536 : 1024);
         const sum = (key: "memoryMiB" | "diskMiB"): number =>
           vms.filter((vm) => vm.host === one).reduce((all, vm) => all + vm[key], 0);
-        expect(memoryMiB).not.toBe(2048);
         expect(sum("memoryMiB")).toBeLessThanOrEqual(roomOf(one.facts).memoryMiB);
         expect(sum("memoryMiB")).toBeLessThan(one.facts.availableMiB);
         expect(sum("diskMiB")).toBeLessThanOrEqual((one.facts.volumes?.freeMiB ?? 0) * 0.8);

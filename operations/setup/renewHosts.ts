@@ -1,0 +1,47 @@
+/** `pulumi-microvm renew-hosts`: gives the modules in hosts/ the versions that flake.lock pins. */
+import { readFileSync, readdirSync, statSync } from "node:fs";
+import { join } from "node:path";
+import { printable } from "../../base/printable";
+import { unlessThrown } from "../../contract/errors";
+import { EXIT, failUsage } from "../terminal/errors";
+import type { ExitCode } from "../terminal/errors";
+import type { Terminal } from "../terminal/terminal";
+import { lockedFetcher } from "./init/nixText";
+import { writeAtomically } from "./init/repository";
+
+/** Finds a pin in the form in which `init` writes it. */
+const pinPattern = (input: string): RegExp =>
+  new RegExp(`(?<=^ *${input} = )builtins\\.\\w+ \\{[^{}]*\\}`, "m");
+
+export function renewHostsCommand(terminal: Terminal, project: string): ExitCode {
+  const modules = (unlessThrown(() => readdirSync(join(project, "hosts"))) ?? [])
+    .filter((name) => name.endsWith(".nix"))
+    .map((name) => `hosts/${name}`)
+    .sort();
+  if (modules.length === 0) {
+    terminal.print("hosts/ has no module. A host with `system` in the site needs none.");
+    return EXIT.done;
+  }
+  const lock = unlessThrown(() => readFileSync(join(project, "flake.lock"), "utf8")) ?? "";
+  const microvm =
+    unlessThrown(() => lockedFetcher(lock, "microvm")) ??
+    failUsage(
+      "flake.lock pins no input microvm that a host can fetch",
+      "Add that input to flake.nix, and run: nix flake lock",
+    );
+  const ours = lockedFetcher(lock, "pulumi-microvm");
+  for (const name of modules) {
+    const file = join(project, name);
+    const before = readFileSync(file, "utf8");
+    let text = before.replace(pinPattern("microvm"), () => microvm);
+    // A host has no key for a Git server.
+    if (ours?.includes('url = "https://')) {
+      text = text.replace(pinPattern("pulumi-microvm"), () => ours);
+    }
+    if (text !== before) writeAtomically(file, text, statSync(file).mode);
+    const unchanged = pinPattern("microvm").test(text) ? "is current" : "does not pin microvm.nix";
+    const result = text === before ? unchanged : "is renewed. Commit it, and copy it to its host";
+    terminal.print(`${printable(name)} ${result}.`);
+  }
+  return EXIT.done;
+}
