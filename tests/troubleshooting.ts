@@ -5,7 +5,6 @@ export const MISTAKES: Readonly<Record<string, readonly string[]>> = {
   "wrong key": ["unknown key; did you mean ...? known: ..."],
   "duplicate address": ["is already used by ...; give each"],
   "wrong subnet": ["is not a host address of the network ...; use an address of that network"],
-  "memory of 2 GiB": ["QEMU hangs with exactly 2GiB of memory; set another size"],
   "no site file": ["has no site file: ... does not exist"],
   "packages not installed": [
     "It looks like the Pulumi SDK has not been installed",
