@@ -39,7 +39,7 @@ export const LOST_CLUSTER_REMEDY = `If the controllers have lost their data, run
 export const LOST_STATE_REMEDY = `If the state is lost, run: ${RECOVER}`;
 
 /** How a second operator gets the state and its secrets. */
-export const COLLEAGUE_DOCS_LINK = `${DOCS}/everyday.md#let-a-colleague-join`;
+export const COLLEAGUE_DOCS_LINK = `${DOCS}/operations.md#let-a-colleague-join`;
 
 /** For a host that was given up. A recovery has only what the backups had. */
 export const LAST_WRITES_REMEDY =

@@ -1,4 +1,4 @@
-/** The SSH host keys of guests among the secrets of the stack: docs/machines.md. */
+/** The SSH host keys of guests as secrets: docs/operations.md#a-key-for-sops-nix-and-agenix. */
 import { ownCommand, pulumiCommand } from "../contract/commands";
 import { GuestHostKey, KEY_FORMAT, guestKeySecretName } from "../contract/guestKey";
 import type { SiteModel } from "../site/model";

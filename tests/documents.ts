@@ -11,7 +11,6 @@ export { blocks };
 /** Pages whose commands a user runs in a repository from the template. Paths from the checkout. */
 export const PAGES: readonly string[] = [
   join("docs", "getting-started.md"),
-  join("docs", "everyday.md"),
   join("docs", "apps.md"),
   join("docs", "import.md"),
   join("docs", "ci-and-state.md"),
@@ -19,8 +18,6 @@ export const PAGES: readonly string[] = [
   join("docs", "backups.md"),
   join("docs", "recovery.md"),
   join("docs", "troubleshooting.md"),
-  join("docs", "volumes.md"),
-  join("docs", "machines.md"),
   join("templates", "site", "README.md"),
 ];
 

@@ -103,7 +103,7 @@ export const VM_CHANGE_KINDS = {
     host:
       "At the start of the VM, vfio-pci replaces the driver of each device. A removed device " +
       "gets its own driver back at the next boot.",
-    note: "See [machines.md](machines.md#pci-devices).",
+    note: "See [operations.md](operations.md#pci-devices).",
   },
   vhost: {
     what: "vhost-net is switched on or off",

@@ -134,6 +134,6 @@ function requireSame(vm: string, { publicKey }: GuestHostKey, found: ExistingVmH
   throw new Error(
     `${vm} has another SSH host key than the stack's secret; nothing was changed\n` +
       `  To keep the key of the VM, run: ${ownCommand(`guest-key --from-host ${vm}`)}\n` +
-      `  To give it the secret, see ${DOCS}/machines.md#two-different-keys.`,
+      `  To give it the secret, see ${DOCS}/operations.md#replace-the-ssh-host-key-of-a-vm.`,
   );
 }

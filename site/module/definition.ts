@@ -160,7 +160,7 @@ export interface VmDefinition {
    */
   movedFrom?: string | undefined;
   /**
-   * Several VMs (docs/machines.md#several-vms-in-one-entry), at most 250: the entry
+   * Several VMs (docs/operations.md#several-vms-in-one-entry), at most 250: the entry
    * kw gives kw1, kw2 and so on. VM N has ip plus N - 1. Default: one VM with the
    * entry's name.
    */

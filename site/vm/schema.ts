@@ -165,7 +165,7 @@ const MAX_COUNT = 250;
 export const VM_COUNT_KEYS = {
   count: key(
     z.int().min(0).max(MAX_COUNT),
-    `[Several VMs](machines.md#several-vms-in-one-entry), at most ${MAX_COUNT}: the entry kw ` +
+    `[Several VMs](operations.md#several-vms-in-one-entry), at most ${MAX_COUNT}: the entry kw ` +
       "gives kw1, kw2 and so on. VM N has ip plus N - 1. Default: one VM with the entry's name.",
   ),
   without: defaulted(

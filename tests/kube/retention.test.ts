@@ -522,7 +522,7 @@ test("without the key volumes stay, until the guide's command resets the bound o
   const ours = await storage.volumeOf(inShop("ours"));
   const theirs = await storage.volumeOf(inShop("theirs"));
   expect(await policyOf(ours)).toBe("Retain");
-  await storage.sh(commandsOf("volumes", "Stop retaining volumes").join("\n"));
+  await storage.sh(commandsOf("operations", "Stop retaining volumes").join("\n"));
   const policies = await Promise.all([ours, theirs, kept].map(policyOf));
   expect(policies).toEqual(["Delete", "Retain", "Retain"]);
 });

@@ -247,6 +247,6 @@ function siteFor(part: string): string {
     "yaml",
   );
   if (/^ {2}kc3:/m.test(part)) return overlaid(template, address);
-  const [worker = ""] = blocks(read(join("docs", "everyday.md")), "yaml");
+  const [worker = ""] = blocks(section("docs/operations.md", "Add a worker"), "yaml");
   return /^ {2}kw9:/m.test(part) ? overlaid(template, worker) : template;
 }

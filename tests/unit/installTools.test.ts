@@ -50,10 +50,8 @@ const BASIC = "cat cd curl export grep mkdir mv rm scp sed ssh sudo tar test xar
 test.each([
   ["getting-started", []],
   ["apps", []],
-  ["everyday", []],
   // The page says how to get it on another Linux.
   ["operations", ["nixos-rebuild"]],
-  ["volumes", []],
   // On the host.
   ["recovery", ["mount", "umount"]],
 ])("docs/%s.md needs only the tools of that shell", (page, others) => {

@@ -5,16 +5,7 @@ import { checkout } from "../../lab/paths";
 import { blocks, read } from "../documents";
 import { asScreen, expectScreen, readScreens, withoutVaryingParts } from "../screens";
 
-const PAGES = [
-  "backups",
-  "cli",
-  "everyday",
-  "getting-started",
-  "operations",
-  "recovery",
-  "troubleshooting",
-  "volumes",
-];
+const PAGES = ["backups", "cli", "getting-started", "operations", "recovery", "troubleshooting"];
 
 const calls = readdirSync(join(checkout, "tests", "lab"), { recursive: true, encoding: "utf8" })
   .filter((file) => file.endsWith(".ts"))

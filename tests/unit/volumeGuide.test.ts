@@ -1,4 +1,7 @@
-/** Runs the commands of docs/volumes.md. Each host is a directory, and `ssh` is a local shell. */
+/**
+ * Runs the commands for volumes of docs/operations.md. Each host is a directory, and `ssh` is a
+ * local shell.
+ */
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
@@ -34,8 +37,8 @@ function fill(path: string): string {
 }
 
 /** Whether the block with this text succeeds. */
-function follow(text: string, cut: number | "" = "", page = "docs/volumes.md"): boolean {
-  const found = blocks(read(page), "").filter((block) => block.includes(text));
+function follow(text: string, cut: number | "" = ""): boolean {
+  const found = blocks(read("docs/operations.md"), "").filter((block) => block.includes(text));
   expect(found).toHaveLength(1);
   const isLogin = /^ssh \S+\n/.test(found.join(""));
   const script = found.join("").replaceAll("/var/lib", isLogin ? at(HV1) : "\\$ROOT/var/lib");
@@ -68,7 +71,7 @@ describe.each([
   });
 
   test("leaves no half image on another hypervisor", () => {
-    const copy = (end: number | "") => follow("root@192.0.2.12", end, "docs/operations.md");
+    const copy = (end: number | "") => follow("root@192.0.2.12", end);
     const target = IMAGE.replace(".11", ".12");
     const source = fill(IMAGE);
     const before = fill(target);

@@ -113,7 +113,7 @@ async function giveRoomBack(
     "operation",
     what,
     `${pvcTitle(claim)} is unchanged. A restore keeps its present volume, so both need room.\n` +
-      `  Grow the disk, and repeat the command: ${DOCS}/volumes.md\n` +
+      `  Grow the disk, and repeat the command: ${DOCS}/operations.md#grow-a-volume\n` +
       `  Or get single files back:\n    ${ownCommand(files)}`,
   );
 }

@@ -20,7 +20,7 @@ const CLUSTER = "backup of the cluster";
 const BUCKET = "store of the backups";
 const AGAIN = `Then check again: ${ownCommand("pvc check")}`;
 const EXCLUDE = `If it needs no backup, add the annotation ${BACKUP_ANNOTATION}: "false" to it.`;
-const XFS = `${DOCS}/volumes.md#give-local-volumes-another-disk`;
+const XFS = `${DOCS}/operations.md#give-local-volumes-another-disk`;
 const DUMP = `the app write a dump, and exclude its live files: ${CLAIM_BACKUPS_PAGE}#databases`;
 
 const backUp = (claims: readonly string[]): string =>

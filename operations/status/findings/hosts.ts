@@ -41,7 +41,7 @@ function judgeHost(stack: ObservedStack, host: HypervisorStatus): StackFinding[]
     found.push(asNote("read", name, what, ifBack, goneHostRemedy(name)));
   }
   if (rebootRequired) {
-    const guide = `See ${DOCS}/operations.md#boot-a-hypervisor-by-hand`;
+    const guide = `See ${DOCS}/operations.md#switch-or-boot-a-host-by-hand`;
     found.push(asWarning("host", name, `${name} needs a reboot to run its new system.`, guide));
   }
   const states = knownRows(stack.members)

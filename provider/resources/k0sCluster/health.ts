@@ -51,7 +51,7 @@ export function dataLossWarnings({ name, members: recorded }: Inputs, view: Clus
  * stops meanwhile.
  */
 const CA_DAYS = 180;
-const CA_GUIDE = `${DOCS}/operations.md#the-cas-of-k0s`;
+const CA_GUIDE = `${DOCS}/operations.md#the-certificates-of-k0s`;
 
 function caWarnings({ name }: Inputs, view: ClusterView): string[] {
   const expires = caExpiryOf(view);

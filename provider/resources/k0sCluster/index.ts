@@ -193,7 +193,7 @@ function warnOfRetainedVolumes(context: Context, wanted: Inputs, before: Inputs 
     context.urn,
     `${wanted.name}: with cluster.retainVolumes: false, new volumes are erased with their PVCs. ` +
       "The volumes that are retained or released stay so\n" +
-      `  To undo that: ${DOCS}/volumes.md#stop-retaining-volumes`,
+      `  To undo that: ${DOCS}/operations.md#stop-retaining-volumes`,
   );
 }
 

@@ -177,7 +177,7 @@ function describeLeave({ name }: Named, { claims, former, osds }: NodeData): str
   if (osds.length > 0) {
     texts.push(
       `${name} leaves with OSDs of Ceph, which loses their replicas: ${list(osds)}\n` +
-        `  Move their data before the up: ${DOCS}/operations.md#retire-a-hypervisor`,
+        `  Move their data before the up: ${DOCS}/operations.md#retire-a-worker-with-ceph`,
     );
   }
   return texts;

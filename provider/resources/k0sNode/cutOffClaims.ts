@@ -50,7 +50,7 @@ interface Storage {
 /** Mount point -> the image or the shared directory on the host. */
 type Mounts = NonNullable<Inputs["mounts"]>;
 
-const MOUNTS_GUIDE = `${DOCS}/volumes.md#give-local-volumes-another-disk`;
+const MOUNTS_GUIDE = `${DOCS}/operations.md#give-local-volumes-another-disk`;
 
 /** Reads the volumes only for other labels or mounts. */
 export async function refuseCutOffClaims(

@@ -90,7 +90,7 @@ export function adviseToMoveClaims(
     `  ${ownCommand(`pvc move ${claims.map(pvcTitle).join(" ")} --to ${other}`)}`,
     "Or, to give the data up:",
     ...claims.map((one) => `  kubectl delete pvc --wait=false -n ${one.namespace} ${one.name}`),
-    `Then run up again. See ${DOCS}/volumes.md#move-a-pvc-to-another-worker`,
+    `Then run up again. See ${DOCS}/operations.md#move-a-pvc-to-another-worker`,
     `If ${vm} is broken, a deleted PVC can get its backup after that up: ` +
       ownCommand(`pvc restore ${claims.map(pvcTitle).join(" ")}`),
   ].join("\n  ");

@@ -41,7 +41,8 @@ export const osdMoveError = (vm: string, evidence: string): ProviderError =>
     vm,
     `${evidence}. Ceph would still count it on the old host, ` +
       `so two replicas could share a machine`,
-    `Add a worker on the new host, and retire this one: ${DOCS}/operations.md#retire-a-hypervisor`,
+    "Add a worker on the new host, and retire this one: " +
+      `${DOCS}/operations.md#retire-a-worker-with-ceph`,
   );
 
 /**

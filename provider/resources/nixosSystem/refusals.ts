@@ -76,6 +76,6 @@ export function refuseDbusChange(
     "checks",
     `${host}: the new system has another implementation of D-Bus, and requires a reboot`,
     `Keep the present one in its module: services.dbus.implementation = "${system.bus}". Or ` +
-      `boot the system by hand: ${DOCS}/operations.md#boot-a-hypervisor-by-hand`,
+      `boot the system by hand: ${DOCS}/operations.md#switch-or-boot-a-host-by-hand`,
   );
 }

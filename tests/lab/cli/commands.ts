@@ -149,7 +149,7 @@ export function commands(site: SiteCopy): void {
         },
       ]);
       const { stdout } = await program("status");
-      expectScreen("docs/volumes.md", "retained", stdout.slice(stdout.search(/^warning /m)));
+      expectScreen("docs/operations.md", "retained", stdout.slice(stdout.search(/^warning /m)));
       for (const [words, exit] of [
         [["kw1.var", "--confirm", "kw1.var"], 1],
         [["kw2.var", "--confirm", "kw2"], 2],
@@ -160,7 +160,7 @@ export function commands(site: SiteCopy): void {
       await on("hv2", `test -e ${image}`);
 
       const purged = await program("purge", "kw2.var", "--confirm", "kw2.var");
-      expectScreen("docs/volumes.md", "purge", purged.stdout);
+      expectScreen("docs/operations.md", "purge", purged.stdout);
       expect(purged.code).toBe(0);
       await on(
         "hv2",

@@ -143,7 +143,7 @@ soakDescribe("a new user", () => {
     if (fitsScreens) expectScreen("docs/getting-started.md", "app-plan", stdout("up"));
   });
 
-  const task = (title: string) => user.follow("docs/everyday.md", title);
+  const task = (title: string) => user.follow("docs/operations.md", title);
   const listNodes = () => sh("kubectl --kubeconfig kubeconfig get nodes");
   const traces = (host: string, name: string) =>
     on(host, `find /var/lib/*microvm* ! -type d -path '*${name}*'`);
@@ -164,8 +164,8 @@ soakDescribe("a new user", () => {
     await task("Remove a worker");
     expect(await traces("hv1", "kw9")).toBe("");
     if (!fitsScreens) return;
-    expectScreen("docs/everyday.md", "add-worker", added.stdout("up"));
-    expectScreen("docs/everyday.md", "resize", resized.stdout("up"));
+    expectScreen("docs/operations.md", "add-worker", added.stdout("up"));
+    expectScreen("docs/operations.md", "resize", resized.stdout("up"));
   });
 
   test("everyday tasks: a host is drained, and k0s is upgraded", async () => {

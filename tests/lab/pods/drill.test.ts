@@ -293,7 +293,7 @@ test("status and up keep to their numbers of logins and requests", async () => {
 
 soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {
   const home = site.gitOps.directory;
-  const [recipe] = blocks(section("docs/everyday.md", "Give someone kubectl"), "sh");
+  const [recipe] = blocks(section("docs/operations.md", "Give someone kubectl"), "sh");
   const sh = (script: string) => execute("env", `HOME=${home}`, "bash", "-ec", `cd; ${script}`);
   const asGuest = (namespace: string) =>
     sh(`kubectl --kubeconfig guest.yaml get pods -n ${namespace}`);

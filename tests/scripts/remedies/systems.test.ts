@@ -107,7 +107,7 @@ soakDescribe("the system of a hypervisor", () => {
     const site = { system: systemOf("next", { bus: "broker" }) };
     await followRemedy(operator, {
       refused: site,
-      says: ["another implementation of D-Bus", "docs/operations.md#boot-a-hypervisor-by-hand"],
+      says: ["another implementation of D-Bus", "docs/operations.md#switch-or-boot-a-host-by-hand"],
       steps: [() => rebuild("boot", "next"), reboot, site],
     });
   });

@@ -176,7 +176,7 @@ async function requireRoom({ call }: ClaimWorkWithHosts, moves: ClaimMove[]): Pr
       "input",
       `the move needs ${formatDirectorySize(neededKiB)}, but ${staging.guest.name} can spare ` +
         `only ${formatDirectorySize(usedKiB + spareKiB)} in ${posix.dirname(staging.path)}`,
-      `Choose another worker, or grow its volume: ${DOCS}/volumes.md#grow-a-volume`,
+      `Choose another worker, or grow its volume: ${DOCS}/operations.md#grow-a-volume`,
     );
   }
 }

@@ -97,7 +97,7 @@ export async function addGitOpsToDraft(
       `--gitops cannot add a volume for Ceph to one VM of an entry with count: ${names}`,
       `Add \`${OSD_VOLUME}: { size: ${formatSize(ceph.sizeMiB)}, fsType: none }\` to the ` +
         "volumes of the entry, or give that VM its own entry: " +
-        `${DOCS}/machines.md#several-vms-in-one-entry.`,
+        `${DOCS}/operations.md#several-vms-in-one-entry.`,
     );
   }
   const tree = planGitOpsFiles(request, ceph);

@@ -83,7 +83,7 @@ test("a CA that expires, once, and no restart as its remedy", () => {
   expect(clusterWarnings(wanted(2), view(bothWith(later)))).toEqual([]);
   expect(clusterWarnings(wanted(2), view(bothWith(soon)))).toEqual([
     `the CA of production expires on ${day(soon)}. A restart does not renew it.\n` +
-      `  Plan its replacement: ${DOCS}/operations.md#the-cas-of-k0s`,
+      `  Plan its replacement: ${DOCS}/operations.md#the-certificates-of-k0s`,
   ]);
   const expired = { caExpires: inDays(-1), certificatesExpire: inDays(-1), isApiReady: false };
   const owner = { urn: "urn:pulumi:lab::pulumi-microvm::T::n" };
