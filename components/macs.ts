@@ -1,4 +1,14 @@
-/** The MACs of VMs that state none, from the stack's last state: docs/design.md#derived-macs. */
+/**
+ * The MACs of VMs that state none, from the stack's last state.
+ *
+ * A new VM without `mac` gets `02` and 40 bits of a hash of the names of the project, the stack and
+ * the VM. If the site or the state has that MAC, a counter in the hash selects another one.
+ *
+ * A renamed VM must keep its MAC, although its hash changes. So the program reads the MACs from the
+ * stack's last state, and finds each VM by its name or by `renamedFrom`. A preview and its `up`
+ * read the same state, so they have the same plan. A file in the repository would need a commit
+ * from CI.
+ */
 import { z } from "zod";
 import type { SiteModel } from "../site/model";
 import type { Issue } from "../site/parse/issues";

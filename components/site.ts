@@ -1,4 +1,22 @@
-/** A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster. */
+/**
+ * A complete site: the provider with its hosts, all hypervisors, all VMs, and the cluster.
+ *
+ * The order of an `up`:
+ * - `HypervisorHost`: `NixosSystem`, then `Hypervisor`; `HypervisorReboot` after all `K0sNode`s.
+ * - `MicroVm`: `Volume` and `NixClosure` after `Hypervisor`, then `MicroVm`.
+ * - `Cluster`: `K0sCluster` after the VMs of all controllers; `K0sNode` after its VM and the
+ *   controllers.
+ * - `GitOps`: the `Seed` of Cilium after `K0sCluster`; other seeds and `FluxControllers` after all
+ *   nodes and reboots; then `GitSeed`; last `FluxHandOver`. For a tree without `gitops.flux`,
+ *   `FluxWatch` after `K0sCluster`.
+ * - `Site`: `VolumeRetention` after all nodes and reboots, and before all of `GitOps` that waits
+ *   for them; without a tree, `LoadBalancer` after Cilium and all nodes; `Backups` when pods can
+ *   run, then `SiteBackup`.
+ *
+ * The program itself waits for all closures before the first VM changes, because `dependsOn` would
+ * need 10,000 edges for 100 VMs. So each VM waits for the slowest closure, or for an unreachable
+ * host.
+ */
 import { FORGOTTEN_HOST_REMEDY } from "../base/remedies";
 import { stopsApi } from "../contract/stoppedCluster";
 import { CILIUM_POOL_NAME } from "../contract/loadBalancer";
@@ -265,7 +283,7 @@ function registerHosts(
   return { hosts, machines };
 }
 
-/** All closures are built and copied before the first VM changes: docs/design.md#order-of-an-up. */
+/** All closures are built and copied before the first VM changes. */
 function registerVms(machines: ReadonlyMap<string, MicroVm>): void {
   const all = [...machines.values()];
   const ready = awaitRegistrations(all.map(({ closure }) => closure));

@@ -2,6 +2,23 @@
  * What a user has confirmed: the one list of losses to which a run is bound. The CLI writes it to
  * a file that the environment names. The provider, the hosts' scripts and the program refuse each
  * loss that it lacks. docs/design.md#confirmations has the reasons. Pure.
+ *
+ * Each step that deletes refuses something:
+ * - the program, under the lock of the stack: another site, system, tree or module than the preview
+ *   has read, and a state with a further resource. The engine deletes nothing after a failed
+ *   program.
+ * - the program, before a push: an object that Flux would delete and the plan lacks. An object with
+ *   data is known by its UID.
+ * - the provider: a deletion that is not listed, another `onDelete`, another `wipe`; a case of
+ *   consent that the plan did not have.
+ * - the provider, before it ends pods: a PVC that is being deleted and is not listed, by its UID,
+ *   or whose volume is no longer retained.
+ * - a script on the host, under its lock: a file with another inode or time of birth; unused data
+ *   that was written; an orphan with another record.
+ * - the API server: a volume or a PVC with another UID or version.
+ *
+ * Pulumi's own plans cannot do this: they are experimental, and would also refuse the repair of new
+ * drift.
  */
 import { z } from "zod";
 import { deletedClaimSchema } from "./deletedClaims";

@@ -3,6 +3,16 @@
  * the outline, which lists the systems that the flake offers. Nix computes a shared value only
  * once, so a system inherits the reads and warnings of those that its process has evaluated before
  * it.
+ *
+ * - The names of the systems and the checks of `mkSite` have an entry with the whole site in its
+ *   key.
+ * - Except in a preview, an entry is valid only while its derivations exist in the Nix store.
+ * - Changed packages come from the evaluation, because `nix store diff-closures` needs both
+ *   closures built. The list omits dependencies and patches. It only explains a change; store paths
+ *   decide.
+ * - `hardware` is the hash of a runner without its system, so microvm.nix decides what needs a
+ *   restart. A new helper program in the runner can cause an unnecessary restart, but none is
+ *   missed.
  */
 import { existsSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";

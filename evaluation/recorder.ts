@@ -1,6 +1,36 @@
 /**
  * Writes the recorder: a flake that evaluates the user's flake, and prints what it reads. Its
  * inputs are the files of the user's flake and of each locked input. Its code is in recorder/.
+ *
+ * - If a system imports, reads, lists, filters or looks for a path, it depends on that content,
+ *   listing or type, also behind symbolic links. The source: its own builtins, which `scopedImport`
+ *   gives each file.
+ * - If a system copies a path to the Nix store, as in `"${./path}"`, it depends on everything below
+ *   the path. The source: Nix's verbose log.
+ * - If a system contains the store path of the whole repository, as in `"${self}"`, it depends on
+ *   all files, because each of them changes the hash in that path. The source: the derivations in
+ *   that log, and the output.
+ * - If a system takes a part or a digest of that hash, it depends on all files. The source: its
+ *   string builtins: their result differs with another hash.
+ * - If a system only tests the beginning of that path, as `lib.hasPrefix` does, it depends on no
+ *   further file. The source: a second evaluation with another hash, which gives the same system.
+ * - If a system gives that path to a fetcher, or uses `getFlake` or an unknown builtin, it depends
+ *   on all files, because these reads are not reported. The source: its own builtins.
+ * - If a system uses `self` or a relative input, it depends on whether there are uncommitted
+ *   changes. The test `self ? dirtyRev` leaves no trace, so any use counts as that test. The
+ *   source: a trace on the value.
+ * - If a system uses `self.lastModified` or the like, it depends on that value. The source: a trace
+ *   on the value.
+ * - If a system reads `site` or a system outside of `mkSite`, or joins two of its calls, it depends
+ *   on the whole site. The source: a trace on the value.
+ *
+ * Where the recorder cannot be sure, the pass falls back, and prints why:
+ *
+ * - Once for each `nix`, it reads a file in each way, twice, so that Nix's fetcher cache is warm.
+ *   If a read is not reported, each system depends on all files, the revision and the site.
+ * - If it fails, Nix evaluates the remaining systems plainly, so an error always comes from plain
+ *   Nix. The same goes for an impure flake, and for an input that the recorder cannot reproduce.
+ *   These results are not cached.
  */
 import { mkdtempSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,14 @@
-/** Finds the snapshot of a flake: its current files in the store, its revision and its inputs. */
+/**
+ * Finds the snapshot of a flake: its current files in the store, its revision and its inputs.
+ *
+ * - A pass evaluates a snapshot of the repository in the Nix store, and a private site with a fixed
+ *   time. Edits and other runs cannot change either.
+ * - Nix remembers a snapshot by its commit, but `git submodule update` or a filter of Git changes
+ *   files within one commit. If the work tree differs or has submodules, `nix flake prefetch` takes
+ *   a new one. It also does that for Nix 2.35 and lazy trees, which otherwise take none.
+ * - The recorder turns lazy trees off. A system is evaluated again if its process was killed before
+ *   it wrote the derivations. Lix gets a flake.lock without the relative inputs, which it rejects.
+ */
 import { existsSync, mkdtempSync, readFileSync, realpathSync, writeFileSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { readJson } from "../base/files";

@@ -1,6 +1,8 @@
 /**
  * Finds what Flux has no key for. Recipients are plain text, so sops never runs.
  * forecast/encryptedFiles.ts decrypts the files that a commit changes.
+ *
+ * Keys in a Secret that Pulumi does not apply are not checked.
  */
 import { ageKeyOf, isAgePublicKey, parseAgeIdentity } from "../contract/age";
 import { pulumiCommand } from "../contract/commands";

@@ -3,6 +3,8 @@
  * the account revokes all its tokens, on all controllers. A certificate would not do: without its
  * binding it still logs in, and the plugin `kubernetes` fails each refresh with 403. At a 401, the
  * plugin skips its objects, and `up` can make a new kubeconfig.
+ *
+ * The provider's own certificate is no input, because it would be in the state of each node.
  */
 import { isDeepStrictEqual } from "node:util";
 import { z } from "zod";

@@ -1,6 +1,9 @@
 /**
  * Installs everything in the cluster, in order: Cilium, storage and Gitea. Then it pushes the tree,
  * and Flux takes over. Rook is installed in parallel. docs/gitops.md explains who owns what.
+ *
+ * The plugin skips objects without an error if it cannot load the API's schema in time, so `up`
+ * verifies each changed object. A renewed kubeconfig shows as an update of these objects.
  */
 import { join } from "node:path";
 import { sha256 } from "../../base/hash";

@@ -1,4 +1,9 @@
-/** Warns of values that describe other machines or another network than those of the site. */
+/**
+ * Warns of values that describe other machines or another network than those of the site.
+ *
+ * Parts with `enabled: false`, the defaults of charts, and cards or routes of the user's own
+ * modules are not known.
+ */
 import { CEPH_SPEC, cephDiskFaults, mapDisksByNode } from "../releases/cephDisks";
 import { formatFault } from "../releases/fault";
 import type { Locate, FaultFormatter, ValueFault } from "../releases/fault";

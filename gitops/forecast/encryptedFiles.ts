@@ -3,6 +3,8 @@
  * name, so an entry that is renamed or added in a plain editor fails the whole Kustomization.
  *
  * It decrypts files, and not built objects, because Flux decrypts a patch before the build.
+ *
+ * Like Flux, the check ignores the MAC, so the parts that are not encrypted can be edited.
  */
 import { isDeepStrictEqual } from "node:util";
 import { REPAIR_SOPS_FILE_REMEDY } from "../../clients/flux/health";

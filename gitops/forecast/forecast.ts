@@ -15,6 +15,11 @@
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
  * All steps write to one `FluxDraft`. In this folder, `label` is NAMESPACE/NAME of a Kustomization.
+ *
+ * Up to 100 changed objects get a dry run, and all that hold data, have `force` or are
+ * StatefulSets. Encrypted objects and CRDs get none. The dry run has all rights, so it misses what
+ * a `serviceAccountName` may not do. New settings can reach Flux before the commit; what it builds
+ * from them and the old commit is not listed.
  */
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";

@@ -1,4 +1,9 @@
-/** HelmRelease v2 -> the release as Flux would install it, and all that is against it. */
+/**
+ * HelmRelease v2 -> the release as Flux would install it, and all that is against it.
+ *
+ * For a version range, `up` installs the newest version, and only Flux applies later changes of the
+ * range.
+ */
 import { HELM_ACTIONS } from "../../contract/gitops";
 import type { SeedChart } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";

@@ -6,6 +6,9 @@
 # modules                    the user's modules, see docs/hosts.md
 # system                     the platform of machines that do not set nixpkgs.hostPlatform
 # specialArgs                as in nixosSystem
+#
+# A hypervisor without an entry in modules.hypervisors is not built. For a directory there, each
+# NAME.nix is an entry, except NAME-hardware.nix.
 {
   nixpkgs,
   microvm,

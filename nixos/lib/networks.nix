@@ -6,6 +6,17 @@
 # stated     interface -> its unit from NixOS's own options, or { }
 # useDHCP    NixOS uses DHCP on a card that has no unit
 # isOnline   RequiredForOnline of a bridge without a card
+#
+# - The host's system has the networks, and the VM's runner connects its tap. So a route exists
+#   exactly while its VM runs, a rollback of the VM restores it, and a new VM needs no switch. A
+#   route in the host's system would vanish at the start of an `up`, before its member has left.
+# - These taps are called `vn-NAME`, because systemd-networkd puts each `vm-*` into the LAN. The
+#   alias of a tap records how it was connected. Drift is a difference from that, not from the site,
+#   so a running VM never moves between networks.
+# - Each VLAN has its own bridge. With one filtering bridge, systemd-networkd has left ports in
+#   wrong VLANs (systemd#5716, #29975).
+# - A host without an address in a network has a route to each of its VMs, not to the network. That
+#   would divert its traffic with other machines there, such as the operator's.
 {
   lib,
   cfg,

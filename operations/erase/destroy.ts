@@ -1,4 +1,10 @@
-/** `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`. */
+/**
+ * `pulumi-microvm destroy`: shows what goes and what stays, asks, and runs `pulumi destroy`.
+ *
+ * Plain `pulumi destroy` reads the site file too, so a `protect` holds before its first `up`. An
+ * `up` never erases, not even for a host that leaves the site. A host keeps its Nix store, its
+ * system, its journal and the sources of `shares`.
+ */
 import { UnconfirmedLoss } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
 import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";

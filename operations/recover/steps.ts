@@ -1,6 +1,14 @@
 /**
  * Carries out the plan of a recovery. Each step can be repeated: after an interruption, the command
  * plans again, and takes what is left.
+ *
+ * 1. It writes the steps for the PVCs to each host. Later, an empty volume would look like
+ *    surviving data, so a repeated run reads them there.
+ * 2. It takes what is lost out of the state. An `up` would remove that last.
+ * 3. For a lost cluster, one run of Pulumi creates only the VMs, and the steps of `restore` follow.
+ * 4. It deletes the lost nodes and their pods, which Kubernetes would do five minutes later.
+ * 5. An ordinary `up` lets the members join. Then the steps of `pvc restore` follow.
+ * 6. It backs up the cluster and the PVCs. Until then, no backup knows the new volumes.
  */
 import { endsInTime } from "../../base/wait";
 import { ownCommand } from "../../contract/commands";

@@ -1,4 +1,9 @@
-/** Tabulates what a preview has observed, so that an `up` without changes needs no login. */
+/**
+ * Tabulates what a preview has observed, so that an `up` without changes needs no login.
+ *
+ * A preview reads the disks of one controller (all if one is down), and of at most five workers
+ * with an image of which 65% is allocated. For the others it relies on `DiskPressure`.
+ */
 import type { Notice } from "../../contract/notices";
 import type { DataSurvey } from "../../observation/data";
 import { urnLabel } from "../pulumi/urn";

@@ -1,6 +1,18 @@
 /**
  * The agent of the backups. It runs as root on a worker: `node agent.js REQUEST`.
  * The provider stores its bundle in the cluster, and backup-agent.sh fetches it for each run.
+ *
+ * - The provider stores everything in the cluster: the settings, the keys, and the agent, which is
+ *   one file of JavaScript. A timer of the worker fetches it with the kubelet's login. So a new or
+ *   recovered worker needs no further step, and an upgrade changes no system.
+ * - The agent reads PVCs, volumes and pods as a user of its own. It can create only *holders*: pods
+ *   without an image, which make the kubelet mount a volume of the network. An admission policy
+ *   enforces that.
+ * - Only the provider and `backup setup` create a repository, and they record its ID. So a wiped
+ *   bucket is noticed, and no two `restic init` run at once.
+ * - A receipt also says when its PVC was made, and each change of the volume makes the PVC again.
+ *   `pvc accept` records a later time. The agent refuses a volume if another one with a backup has
+ *   a later time.
  */
 import { writeFileSync } from "node:fs";
 import { ProviderError } from "../../base/errors";

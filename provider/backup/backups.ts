@@ -1,6 +1,17 @@
 /**
  * Encrypted backups of the cluster. A controller makes one, its hypervisor takes it out of the
  * guest's reach, and a second hypervisor gets a copy: docs/design.md#backups.
+ *
+ * - The guest writes to its `/etc` share, which needs no network. The hypervisor then moves the
+ *   file out of the guest's reach. A compromised guest can still displace old backups there, so a
+ *   copy of an earlier backup never displaces the only copy of another one.
+ * - A repeated upgrade reuses a backup from the last 24 hours. Otherwise, the attempts would
+ *   displace the backups from before the upgrade.
+ * - Only a controller can make a backup of the cluster, so its timer uploads it. It reads the
+ *   bucket's address and keys from the cluster, so no secret is in a system.
+ * - These backups have their own repository. The index of the PVCs' repository could exceed a
+ *   controller's memory. Their host name is the cluster's identity, so a new cluster never prunes a
+ *   lost one's. A restore adds its time to the identity, because the former cluster may run on.
  */
 import type { Writable } from "node:stream";
 import { ProviderError } from "../../base/errors";

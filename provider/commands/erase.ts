@@ -1,6 +1,12 @@
 /**
  * Erases data without the engine: that of a stack as onDestroy.ts does, that of a temporary
  * cluster, and the VMs and volumes that no state has.
+ *
+ * The deletion of `Hypervisor` comes after that of its VMs and volumes, and erases what their
+ * records still name. So no rename or replacement reaches that code. It first waits for the stack's
+ * operations, which survive a killed provider. It erases nothing if the stack's tenancy on the host
+ * has `onDestroy: keep`, because a state can be older. `destroy --erase` stops at a host that a new
+ * `up` has taken meanwhile.
  */
 import { ProviderError } from "../../base/errors";
 import { stackOwnership } from "../../base/ownership";

@@ -2,6 +2,20 @@
  * Restores a cluster that has lost its quorum or its data. The target is the controller that made
  * the backup, or another one if its hypervisor is gone. The data of the other controllers is set
  * aside, and the next `up` joins them again. Each step can be repeated. See docs/design.md#backups.
+ *
+ * - `k0s restore` creates an etcd with one member. Each other controller must answer or be
+ *   forgotten, and its data is moved aside. Otherwise, two old controllers could form a quorum
+ *   later.
+ * - Kubelets and containers restart, because a restore resets the resource version, and their
+ *   watches would miss events. Workers get the address of the restored controller.
+ * - Leases, EtcdMembers and nodes of the old members are removed, or k0s would count them as
+ *   members.
+ * - A backup has old reclaim policies, and Flux deletes PVCs as soon as the API answers. Only
+ *   kube-controller-manager releases a volume for erasure. So k0s first runs without it, until the
+ *   volumes are retained. Until then, the file `stopped` forbids a normal start, also after a
+ *   crash.
+ * - A mark next to the data shows an unfinished restore. It is drift, and the next `up` completes
+ *   it.
  */
 import type { Readable } from "node:stream";
 import { ownCommand } from "../../contract/commands";

@@ -2,6 +2,10 @@
  * Every change of a member goes through these steps: check that the cluster allows it, drain the
  * nodes, move their addresses of Services, make the change, wait until the members are Ready, make
  * the nodes schedulable, wait until their pod network and their daemons of Ceph work.
+ *
+ * The start of a stopped member does not wait for Rook, because its OSDs may need the monitors of
+ * the next member. A ready agent of Cilium may still lack the module `vxlan`, so a test pod must
+ * get an address. A join and `undrain` skip that test.
  */
 import { k0sLogRemedy } from "../../base/remedies";
 import { isController, isWorker } from "../../contract/names";

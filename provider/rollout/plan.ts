@@ -1,6 +1,10 @@
 /**
  * Plans the steps from a cluster's present members to the site's members: their order, the
  * quorum before and after each step, and what blocks them. Pure. See docs/design.md#the-cluster.
+ *
+ * Controllers and workers go by name, but a member whose host answers slowly can lose its place.
+ * Stopped workers do not count for `maxUnavailable`. Controllers on a host in maintenance count as
+ * down.
  */
 import { isWorker } from "../../contract/names";
 import type { ClusterAction as Action } from "../../contract/notices";

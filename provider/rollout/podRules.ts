@@ -1,4 +1,9 @@
-/** Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure. */
+/**
+ * Which pods of a node a drain evicts, leaves or refuses: the rules of kubectl. Pure.
+ *
+ * A pod that only a selector, an affinity or a local volume ties to its node is evicted, so that
+ * the budgets of Ceph's OSDs hold. System-critical pods go last.
+ */
 import { HOLDER_LABEL } from "../../contract/backups";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural } from "../../contract/plural";

@@ -8,6 +8,11 @@
  *   is a refusal.
  * - It is down now, and its own pod is admitted. Then the restart may repair it, so the pods that
  *   it refuses are only a warning. One replica that answers again is enough.
+ *
+ * The dry run comes from an administrator, so a policy that depends on the user can differ. A quota
+ * that is full only because it counts the old pod passes. A webhook that takes no dry runs is a
+ * warning. Without an answer, the plan warns and the step refuses. A stop of the whole cluster only
+ * warns.
  */
 import { takeReading } from "../../base/reading";
 import { readSubstitutionMask } from "../../clients/apps/secretValues";

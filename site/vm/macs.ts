@@ -1,4 +1,4 @@
-/** The MACs of VMs that state none: docs/design.md#derived-macs. Pure. */
+/** The MACs of VMs that state none: components/macs.ts. Pure. */
 import { createHash } from "node:crypto";
 
 interface Vm {

@@ -1,4 +1,9 @@
-/** Whether the Ceph of a release can work on the VMs of the site. Pure. */
+/**
+ * Whether the Ceph of a release can work on the VMs of the site. Pure.
+ *
+ * Node affinities and device classes are not checked. The chart's defaults are known only for
+ * Rook's own repository.
+ */
 import { chartName } from "../../../contract/gitops";
 import type { SeedChart } from "../../../contract/gitops";
 import { isImportedMember } from "../../../contract/names";

@@ -1,4 +1,7 @@
 # A bridge that connects the VMs to the hypervisor's LAN. systemd-networkd configures it.
+#
+# The bridge has its own MAC address. A switch that changes the name or the card removes the
+# previous bridge, or releases the previous card.
 {
   config,
   lib,

@@ -1,4 +1,8 @@
-/** What the loss of each hypervisor would cost. Pure. */
+/**
+ * What the loss of each hypervisor would cost. Pure.
+ *
+ * A virtual IP, a DNS name or a load balancer counts as kept while a controller runs.
+ */
 import { isController, isWorker } from "../../../contract/names";
 import type { DailyCheck } from "../../../observation/claimBackups";
 import type { ClusterBackupsSeen } from "../../../observation/data";

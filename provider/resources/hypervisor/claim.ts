@@ -2,6 +2,25 @@
  * The ownership of a host in `Hypervisor`: one stack has it exclusively, or several stacks share
  * it. The records are on the host (hostRecords.ts, scripts/hosts/host-claim.sh).
  * docs/design.md#ownership explains the reasons.
+ *
+ * - Only tenancies on one host are compared. An unreadable one is refused, never taken as absent.
+ * - The host's system has one owner.
+ * - `parallelism` holds across stacks. "One host at a time" holds only within one `up`.
+ * - The disk check fails only where a volume is new or grows, so a full disk blocks no removal. It
+ *   follows no links, counts ZFS datasets separately, and skips remote file systems, which can
+ *   hang.
+ *
+ * A temporary cluster is erased without a question, so the host must show which data is temporary,
+ * even after a crash. The tenancy says so, with its expiry and a hash of its holder. It is written
+ * first and removed last. These rules keep a temporary cluster from harming the permanent stacks of
+ * a host:
+ *
+ * - A new one is refused if data with its names exists already, because its end would erase that.
+ * - It cannot relax the checks `memory` and `disk`, because an overfull host fails them for all.
+ * - It may use the memory of a stopped cluster.
+ * - It is refused beside a stack that has VMs but no tenancy.
+ * - It sets no reserve, which would bind other stacks, and defines no network. It only restores the
+ *   networks of the host's system.
  */
 import type { State, Inputs } from "../../../contract/resources/hypervisor";
 import { OWNERSHIP_UNCLAIMED } from "../../../contract/resources/hypervisor";

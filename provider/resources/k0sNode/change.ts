@@ -1,6 +1,15 @@
 /**
  * Changes the VM of a member (system, hardware, restart, stop) in its slot, when the cluster allows
  * it. See docs/design.md#who-restarts-a-member.
+ *
+ * - A new runner is installed only in the member's turn, so a crash never starts a new version
+ *   early. `MicroVm` still starts a stopped member, because `K0sNode` cannot act without a quorum.
+ * - A gate decides whether a member may go down, before and after the drain. It also counts members
+ *   that this run has stopped, because the API reports them late.
+ * - A VM that loses its role changes after it has left. Otherwise, its new firewall would close the
+ *   ports of k0s. Its containers end, because their mounts would block a later join.
+ * - `HypervisorReboot` cordons all nodes of its host first, so that no pod moves twice.
+ * - The gate counts members that you have drained as down: their host may go off at any time.
  */
 import { k0sLogRemedy } from "../../../base/remedies";
 import { ownCommand } from "../../../contract/commands";

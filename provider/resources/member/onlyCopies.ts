@@ -1,4 +1,9 @@
-/** Refuses the changes of a worker that would leave a PVC without its data. Only reads. */
+/**
+ * Refuses the changes of a worker that would leave a PVC without its data. Only reads.
+ *
+ * Released and ephemeral volumes and the PVC of Gitea hold no worker back. Neither do PVCs in a
+ * temporary cluster or on a forgotten host, or during `recover` and `destroy`.
+ */
 import { ProviderError } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";

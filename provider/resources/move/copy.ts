@@ -1,4 +1,14 @@
-/** Copies files of a VM through this machine, because hypervisors have no access to each other. */
+/**
+ * Copies files of a VM through this machine, because hypervisors have no access to each other.
+ *
+ * A moved VM must never run twice, or from old data. So both hosts get a record among the VM's
+ * holds, which systemd checks at each start, and one write on the source decides the move.
+ * Resources find their VM by these records, not by the state. Both ends compare the CRC and the
+ * length of each stream; SSH protects it against tampering.
+ *
+ * A move back renames the old images to `NAME.img.trash-TIME`, and replaces the old /etc. `status`
+ * lists these images until they are purged.
+ */
 import { Transform } from "node:stream";
 import { ProviderError } from "../../../base/errors";
 import { relayBetweenMachines } from "../../../clients/host/relay";

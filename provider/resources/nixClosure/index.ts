@@ -1,4 +1,11 @@
-/** `NixClosure`: store paths that are valid on a host and kept by GC roots. */
+/**
+ * `NixClosure`: store paths that are valid on a host and kept by GC roots.
+ *
+ * Closures that a host lacks at the same time share one build and one `nix copy`. Pulumi's
+ * `--parallel` limits how many. If that fails, each is tried alone, so that the error names one VM.
+ * With `build: host`, the derivations share the copy, and the host builds two closures at a time.
+ * GC roots protect a build until its copy ends.
+ */
 import { UNRECORDED_OWNER, declaration } from "../../../contract/resources/nixClosure";
 import type { Inputs, State } from "../../../contract/resources/nixClosure";
 import { ProviderError, isUnanswered } from "../../../base/errors";

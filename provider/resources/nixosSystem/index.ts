@@ -1,5 +1,15 @@
 /**
  * `NixosSystem`: the host's own system. A new login must confirm a switch, or it is rolled back.
+ *
+ * An open connection proves nothing, because it survives a broken sshd.
+ * - The activation is `test`. The profile and the boot loader change after the confirmation, so any
+ *   crash before it ends in the previous system.
+ * - Before a reboot, the host switches live, to find errors before VMs stop. It then boots the new
+ *   system once (`bootctl set-oneshot`). A hang without a panic needs a hardware watchdog.
+ * - Hosts change one at a time, and none after a failure, because a bad system breaks similar
+ *   hosts. A queue does this: in a chain of dependencies, one unreachable host would block all
+ *   later ones.
+ * - With `build: operator`, runners are built before the switch, so no VM stops for a broken site.
  */
 import { declaration } from "../../../contract/resources/nixosSystem";
 import { ProviderError } from "../../../base/errors";

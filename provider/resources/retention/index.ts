@@ -2,6 +2,20 @@
  * `VolumeRetention`: the volume of each claim outlives that claim. The controllers retain each new
  * volume (k0s-retain-watch.sh). This resource checks that before Helm or Flux may delete a claim,
  * and retains what they have missed, for example because they are imported.
+ *
+ * An admission policy cannot retain them: it does not see the PVC, which alone shows whether a
+ * volume is ephemeral. We rely on these programs:
+ * - Kubernetes' volume controller: a PVC with `volumeName` gets a volume that is reserved for it,
+ *   of any size and class. Without `volumeName`, size and modes must fit.
+ * - sig-storage-lib-external-provisioner, which OpenEBS and the CSI provisioner use: it erases its
+ *   volume if that is `Released`, has the policy `Delete`, and is not being deleted. `Retain`
+ *   removes its finalizer, so `kubectl delete pv` leaves the data.
+ * - the CSI provisioner: annotations of the volume name the secret for its deletion. Only volumes
+ *   without them need their StorageClass.
+ * - ceph-csi: the handle of the volume identifies the image, whichever PVC has it. A deletion
+ *   succeeds if the image or the pool is gone.
+ * - OpenEBS' local provisioner: the volume has its path and its node. A deletion needs that node,
+ *   but no StorageClass.
  */
 import { ProviderError } from "../../../base/errors";
 import { ApiFailure, withKubeErrors } from "../../../clients/kube/failure";

@@ -2,6 +2,15 @@
  * The action that a change of a VM requires, and the reason. Compares a VM with its inputs, and
  * takes the effect of each difference from contract/changes/kinds.ts. Pure: the same in preview and
  * update.
+ *
+ * - A new address or host name needs a restart, because the provider logs in before and after a
+ *   switch. The host records both for each system, because the state can be stale after a crash.
+ * - A guest reports its system in a link in its `/etc` share. So the probe of the hypervisor finds
+ *   drift without a login to each guest. A false link affects only this VM.
+ * - The memory target is not in the closure, or a new target would restart the VM. So each runner
+ *   has a balloon. The provider and `microvm@` set it through the VMM's control socket.
+ * - An import changes nothing. It is Pulumi's `import` with `ignoreChanges` for everything that
+ *   affects a running VM. The following update writes the record, as for any lost record.
  */
 import type { ResourcePlan } from "../../../contract/notices";
 import { LIVE_NEEDS, NOT_LIVE, strongestVmEffect } from "../../../contract/changes/effects";

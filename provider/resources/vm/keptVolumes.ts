@@ -1,6 +1,6 @@
 /**
  * Volumes that leave the site while their VM runs with them: whatever their onDelete, their images
- * are kept, and only `pulumi-microvm purge` removes them (docs/design.md#volumes).
+ * are kept, and only `pulumi-microvm purge` removes them.
  */
 import { urnStackPrefix } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";

@@ -2,6 +2,10 @@
  * A renamed VM: it stops, and its directory and its records move once, before the first of its
  * resources converges. scripts/machines/microvm-rename.sh does this. docs/design.md#vms explains
  * the reasons.
+ *
+ * A rename moves the existing objects in one operation, and the record moves last. Records with the
+ * former URN count as ours. The site rejects `import: true` with a rename, because the engine would
+ * import again and delete the old resource. The provider removes nothing that is still registered.
  */
 import { parseUrn, urnStackPrefix } from "../../../base/urn";
 import { VMS_DIRECTORY } from "../../../contract/names";

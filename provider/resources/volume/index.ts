@@ -1,4 +1,27 @@
-/** `Volume`: the image of a disk. Created once, grown in place, never shrunk or replaced. */
+/**
+ * `Volume`: the image of a disk. Created once, grown in place, never shrunk or replaced.
+ *
+ * - A host never mounts the image of a guest. XFS grows only while it is mounted, so the guest does
+ *   that. `mkfs.xfs` runs without the newest features, which the guest's kernel may lack.
+ * - The record of a retained image keeps other stacks away. The `/etc` share stays too, because it
+ *   has the host key that belongs to the data. `purge --erase` frees the VM's name.
+ * - `pulumi preview` shows `delete` even for a retained image: the engine does not call the
+ *   provider for deletions in a preview. `retainOnDelete` would leave a stale record on the host. A
+ *   deletion also changes the inputs of its `Hypervisor`, so that resource reports what the
+ *   deletion would refuse.
+ * - `trash` or `delete` of a missing image fails, because its file system may not be mounted. An
+ *   image is in use while a process or a loop device has it open, whatever the state of the unit.
+ * - If an image is moved, deleted or hidden by a mount, its running VM still writes to the old
+ *   file. A restart would lose these writes. So `up` refuses to restart, stop or rename the VM, and
+ *   to reboot its hypervisor. It removes the VM only with `onDelete: delete`.
+ * - The text of `wipe` derives from the inode and the creation time of the image. One rename
+ *   replaces the image by an empty file. So a text never erases twice, not even after a revert in
+ *   Git. Only raw volumes are erased, because Ceph has replicas. Rook's `cleanupPolicy` would need
+ *   a running cluster.
+ *
+ * The `onDelete` of the last `up` applies. If an older state would delete more than that, the image
+ * stays.
+ */
 import { CONTENT_OK, declaration, inputs, RAW_TYPES } from "../../../contract/resources/volume";
 import { xfsFaults } from "../../../contract/xfs";
 import { parseVmIdentity } from "../../../contract/vmMarks";
