@@ -10,8 +10,7 @@ import type { DraftModel } from "./parse/value";
 import type { SiteDraft } from "./resolve";
 import type { VmDraft, VolumeDraft } from "./vm/resolve";
 
-export type { BACKUP_SCHEDULES } from "./cluster/schema";
-export type { TAINT_EFFECTS, Taint } from "./vm/nodeScalars";
+export type { Taint } from "./vm/nodeScalars";
 
 /** Relative paths in `flake` are made absolute. Without `gitOps`, nothing is installed. */
 export type SiteModel = DraftModel<SiteDraft>;
@@ -24,7 +23,6 @@ export type SshEndpoint = DraftModel<HopDraft>;
  * `lacksLan`, the host has no bridge `bridge`.
  */
 export type HypervisorModel = DraftModel<HypervisorDraft>;
-export type Checks = HypervisorModel["checks"];
 
 /** How the host's own NixOS system is switched. */
 export type SystemModel = NonNullable<HypervisorModel["system"]>;
@@ -36,13 +34,7 @@ export type SystemModel = NonNullable<HypervisorModel["system"]>;
  */
 export type VmModel = DraftModel<VmDraft>;
 
-/** How a running VM gets a new system. */
-export type UpdatePolicy = VmModel["updatePolicy"];
-
 export type VolumeModel = DraftModel<VolumeDraft>;
-
-/** What happens to a volume's image when the volume is removed from the site. */
-export type OnDelete = VolumeModel["onDelete"];
 
 /** `sans` lacks a stated endpoint. `caFingerprint` has 64 lower-case hexadecimal digits. */
 export type ClusterModel = DraftModel<ClusterDraft>;
@@ -56,6 +48,3 @@ export type BackupSiteKeys = Partial<Omit<BucketModel, "address" | "retention">>
   retention?: Record<string, number>;
   recipients?: readonly string[];
 };
-
-/** What a drain does with pods that it cannot evict without data loss. */
-export type DrainChoice = ClusterModel["drain"]["localStorage"];

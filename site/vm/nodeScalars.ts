@@ -3,7 +3,7 @@ import { z } from "zod";
 import { isDnsName, validatedString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 
-export const TAINT_EFFECTS = ["NoSchedule", "PreferNoSchedule", "NoExecute"] as const;
+const TAINT_EFFECTS = ["NoSchedule", "PreferNoSchedule", "NoExecute"] as const;
 
 export interface Taint {
   key: string;

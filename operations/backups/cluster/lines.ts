@@ -39,13 +39,6 @@ const WRITE_BACK_SECONDS = 60;
 export const lastOwnBackupSeconds = ({ lastWrite }: AbandonedController): number =>
   lastWrite + WRITE_BACK_SECONDS;
 
-/** `since`: in seconds since the epoch. Of a new cluster, only its first backup is known. */
-export interface ClusterLine {
-  identity: string;
-  since: number;
-  isRestored: boolean;
-}
-
 /** What the store shows of one identity. Times are seconds since the epoch. */
 interface StoredCluster {
   identity: string;
@@ -145,21 +138,6 @@ function isReplaced(
     const isFirst = own.first < marked || isApart;
     return isAfterOwn(marked) && marked > lastMarkSeconds(backup) && isFirst;
   });
-}
-
-/**
- * The clusters that may have begun last, by a restore or in place of another. The first backup of a
- * new cluster does not prove that: an abandoned one can make its first backup late.
- */
-export function listLatestClusterLines(all: readonly ClusterBackupName[]): ClusterLine[] {
-  const clusters = listStoredClusters(all);
-  const lines = clusters.map(({ identity, restored, first }) => {
-    const isSuccessor = clusters.some((other) => other.first < first);
-    return { identity, since: restored || (isSuccessor ? first : 0), isRestored: restored > 0 };
-  });
-  const latestFirst = lines.filter(({ since }) => since > 0).sort((a, b) => b.since - a.since);
-  const restored = latestFirst.findIndex(({ isRestored }) => isRestored);
-  return restored < 0 ? latestFirst : latestFirst.slice(0, restored + 1);
 }
 
 const lastMarkSeconds = ({ marks = [] }: ClusterBackupName): number =>

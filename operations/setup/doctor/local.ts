@@ -77,11 +77,7 @@ export function checkMinVersion(
   if (version === undefined) {
     return [localFinding(`${name} is not on PATH`, advice)];
   }
-  const parts = version.split(".").map(Number);
-  const difference = oldest
-    .map((part, index) => (parts[index] ?? 0) - part)
-    .find((one) => one !== 0);
-  if (difference === undefined || difference > 0) return [];
+  if (version.localeCompare(oldest.join("."), "en", { numeric: true }) >= 0) return [];
   return [localFinding(`${name} ${version} is too old`, advice)];
 }
 

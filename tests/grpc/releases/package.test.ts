@@ -39,7 +39,10 @@ const WIDENED = [
 ];
 
 /** Types that the manual has never named. The changelog says what replaces them. */
-const GONE = ["SshCredentials: is gone", "ShareModel: is gone"];
+const GONE = [
+  ...["SshCredentials", "ShareModel", "Checks", "UpdatePolicy", "OnDelete", "DrainChoice"],
+  ...["BACKUP_SCHEDULES", "TAINT_EFFECTS"],
+].map((name) => `${name}: is gone`);
 
 test.each(releasesWith(TYPES))("the types of %s", (_, recording) => {
   const breaks = typeBreaks(recording.readJson(TYPES, offers), declarations(checkout));
