@@ -1,4 +1,9 @@
-/** Finds and erases the directories of local volumes that the cluster does not know. */
+/**
+ * Finds and erases the directories of local volumes that the cluster does not know.
+ *
+ * `status` searches three levels deep on each disk of a member. `recover`, `reattach` and `purge`
+ * search the whole disks. Only names of the form `pvc-ID` count.
+ */
 import { ProviderError, UnconfirmedLoss, errorText, hasReason } from "../base/errors";
 import { eraseGuestDirectory, listUnknownDirectories } from "../clients/apps/directories";
 import type { SearchEffort, VolumeDirectory } from "../clients/apps/directories";

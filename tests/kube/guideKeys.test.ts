@@ -2,19 +2,18 @@
 import { execFileSync } from "node:child_process";
 import { delimiter } from "node:path";
 import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
-import { blocks, commands, read, section } from "../documents";
+import { blocks, read } from "../documents";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 
 /** The build has a low priority, and waits for the lab's other builds. */
 const BUILD_TIMEOUT_MS = 7_200_000;
 const KEY = "~/.config/sops/age/PROJECT.agekey";
 
-/** What `init --gitops` leaves, and a backup for its key. */
+/** What `init --gitops` leaves. */
 const FIRST_DAY = `mkdir -p ~/.config/sops/age gitops/apps
 age-keygen -o ${KEY}
 cp ${KEY} stack-secret
-sed -i "s/age1.*/$(age-keygen -y ${KEY})/" gitops/.sops.yaml
-echo backup | age -r "$(age-keygen -y ${KEY})" -o cluster.tar.gz.age`;
+sed -i "s/age1.*/$(age-keygen -y ${KEY})/" gitops/.sops.yaml`;
 const PULUMI = `pulumi() { [ "$1 $2 $3" = "config get ageKey" ] && cat stack-secret; }`;
 
 let programs: string[];
@@ -64,10 +63,7 @@ test("the login of a registry is encrypted, in a Secret of the type that the kub
   expect(secret).toContain("type: kubernetes.io/dockerconfigjson");
 });
 
-test("a new machine gets the key back, for sops and for a restore", () => {
+test("a new machine gets the key back, for sops", () => {
   sh("rm -r ~/.config", PULUMI, blockWith("recovery", "", "config get ageKey"));
   expect(sh(READ_SECRET)).toContain("NAME:");
-  const words = commands(section("docs/recovery.md", "Restore the cluster")).flat();
-  const identity = words[words.indexOf("--identity") + 1] ?? "";
-  expect(sh(`age --decrypt --identity ${identity} cluster.tar.gz.age`)).toBe("backup\n");
 });

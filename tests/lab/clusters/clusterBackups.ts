@@ -132,7 +132,6 @@ async function cutBackup(cut: Cut): Promise<void> {
 function section(title: string): string[][] {
   const text = GUIDE.split(/^#+ /m).find((part) => part.startsWith(`${title}\n`)) ?? "";
   const ours = text
-    .replaceAll("~/.config/sops/age/PROJECT.agekey", at(KEY))
     .replaceAll(KEYS, at("/"))
     .replaceAll(FILE, at(FILE));
   const found = commands(ours).map((words) => words.filter((word) => word !== "npx"));
@@ -243,12 +242,13 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   soakTest("data is lost, and the commands of the guide bring the cluster back", async () => {
     await kubectl("c1", "create configmap after --from-literal=a=b");
     for (const name of controllers) await wipeData(name);
-    const [list = [], fetch = [], restore = [], join] = section("Restore the cluster");
+    const [list = [], restore = [], join] = section("Restore the cluster");
     expect(join).toEqual(["pulumi-microvm", "up"]);
     // Without the cluster.
-    for (const words of [list, fetch]) await ok(run(words));
+    await ok(run(list));
     expect(await failingUp()).toContain("no controller of the cluster answers");
-    await ok(run([...restore, "--yes"]));
+    // The stack has no age key.
+    await ok(run([...restore, "--identity", at(KEY), "--yes"]));
     await up();
     await awaitNodes("c1", workers);
     await expectMembers("c1", { controllers, workers, ca });
