@@ -308,7 +308,12 @@ describe("without a file and a key", () => {
 
   async function verify(name?: string, key?: string): Promise<string> {
     let printed = "";
-    const terminal = { print: (text) => (printed += text), during: (_, work) => work() };
+    const terminal: Terminal = {
+      print: (text) => (printed += text),
+      note: () => undefined,
+      paint: (_color, text) => text,
+      during: (_what, work) => work(),
+    };
     const choice = { backup: name, identity: key, command: "backup verify", findStack };
     await withChosenBackup(terminal, choice, (chosen) => backupVerifyCommand(terminal, chosen, {}));
     return printed;
@@ -330,14 +335,14 @@ describe("without a file and a key", () => {
 
   test("a silent host may have a newer backup, so the command needs the name", async () => {
     setUp("KEY", new Map([["hv2", "no answer"]]));
-    const remedy = expect.stringContaining(`backup verify ${NEWEST}`) as unknown;
+    const remedy: unknown = expect.stringContaining(`backup verify ${NEWEST}`);
     await expect(verify()).rejects.toMatchObject({ remedy });
     expect(await verify(NEWEST)).toContain("is whole");
   });
 
   test("a backup for another key opens with that key, and a file then needs no stack", async () => {
     setUp("OTHER");
-    const remedy = expect.stringContaining("--identity KEYFILE") as unknown;
+    const remedy: unknown = expect.stringContaining("--identity KEYFILE");
     await expect(verify()).rejects.toMatchObject({ remedy });
     expect(await verify(undefined, at("key"))).toContain("is whole");
     findStack.mockClear();
