@@ -138,6 +138,7 @@ describe("the source of the product", () => {
   /** Text that has no run, and so no target, or that only tells about a command. */
   const NO_ADVICE = [
     /^(cli\/help|cli\/commandLine\/\w+|contract\/changes\/\w+|site\/schema)\.ts:/,
+    /\/README\.md:/,
     /: *"# /,
     /step\("pulumi stack init"/,
     /pulumi (destroy of|stack history has) /,
