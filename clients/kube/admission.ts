@@ -8,6 +8,7 @@ import { parseQuantityText } from "../../contract/sizes";
 import { ApiFailure, isNamespaceEnding, redactRejectedValues } from "./failure";
 import type { KubeObject, KubeRestClient } from "./objectClient";
 import type { Pod, PodOwner } from "./objects";
+import { podsApiPath } from "./podPaths";
 
 /** `silent webhook`: the API server cannot call it. */
 export type AdmissionJudge = "webhook" | "silent webhook" | "Pod Security" | "quota" | "other";
@@ -65,7 +66,7 @@ export async function askForReplacement(
   { namespace, name }: Pod,
   owner: PodOwner,
 ): Promise<Admission> {
-  const pods = `/api/v1/namespaces/${namespace}/pods`;
+  const pods = podsApiPath(namespace);
   const resource = TEMPLATE_OWNERS[`${owner.apiVersion} ${owner.kind}`];
   const ownerPath = `/apis/${owner.apiVersion}/namespaces/${namespace}/${resource}/${owner.name}`;
   const [found, controller] = await Promise.all([

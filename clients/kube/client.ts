@@ -14,6 +14,7 @@ import { KubeRestClient } from "./objectClient";
 import type { KubeObject, ListQuery } from "./objectClient";
 import { parseDisruptionBudget, parseKubeNode, parsePod } from "./objects";
 import type { DisruptionBudget, KubeLabels, KubeNode, Pod, PodOwner, NodeTaint } from "./objects";
+import { podsApiPath } from "./podPaths";
 import { listPodWebhooks } from "./podWebhooks";
 import type { PodWebhook } from "./podWebhooks";
 import { excludesStoppingNodes } from "./servicePools";
@@ -44,43 +45,13 @@ export interface NodePatch {
   unschedulable?: boolean;
 }
 
-/** The part of the cluster's API that the provider uses. Throws ApiFailure, or `unreachable`. */
-export interface KubeApi {
-  listNodes(): Promise<KubeNode[]>;
-  patchNode(name: string, patch: NodePatch): Promise<KubeNode>;
-  /** Does nothing if the node does not exist. The other deletions work in the same way. */
-  deleteNode(name: string): Promise<void>;
-  setLeave(member: string, leave: boolean): Promise<void>;
-  annotateEtcdMember(name: string, annotations: AnnotationPatch): Promise<void>;
-  deleteEtcdMember(name: string): Promise<void>;
-  deleteControlNode(name: string): Promise<void>;
-  /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
-  kubeletRenewal(node: string): Promise<string | undefined>;
-  workingDuties(node: KubeNode): Promise<NodeDuty[]>;
-  resetNetworkProbe(node: string, anew: boolean): Promise<void>;
-  listPods(node: string): Promise<Pod[]>;
-  listBudgets(): Promise<DisruptionBudget[]>;
-  listVolumes(): Promise<PersistentVolume[]>;
-  /** The PVCs that have a volume, and are being deleted. */
-  listDeletedClaims(): Promise<DeletedClaim[]>;
-  /** Retains the volumes of those that the pods of the node hold, and returns these PVCs. */
-  retainVolumesHeldOn(node: string): Promise<DeletedClaim[]>;
-  askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission>;
-  listPodWebhooks(): Promise<PodWebhook[]>;
-  /** Returns an empty list if the API does not have this kind. */
-  listObjects(path: string, query?: ListQuery): Promise<KubeObject[]>;
-  /** By the name of the namespace. */
-  namespaceLabels(): Promise<Map<string, KubeLabels>>;
-  listBalancedServices(): Promise<LoadBalancerService[]>;
-  excludesStoppingNodes(): Promise<boolean>;
-  /**
-   * Does nothing if the pod is gone, if its namespace is being deleted, or if another pod has its
-   * name.
-   */
-  evict(pod: Pod): Promise<void>;
-}
+/** The methods of `KubeClient`, so that tests can replace it. */
+export type KubeApi = Pick<KubeClient, keyof KubeClient>;
 
-export class KubeClient implements KubeApi {
+/** The part of the cluster's API that the provider uses. Throws ApiFailure, or `unreachable`. */
+export class KubeClient {
+  private readonly objects: KubeRestClient;
+
   /**
    * `limits`: the limits of the call that uses this client. `onChange`: called after each patch and
    * deletion, also after a failed one, which may have had its effect.
@@ -89,7 +60,9 @@ export class KubeClient implements KubeApi {
     private readonly controllers: KubeApiFailover,
     private readonly limits: Limits,
     private readonly onChange: () => void = () => undefined,
-  ) {}
+  ) {
+    this.objects = new KubeRestClient(controllers, limits);
+  }
 
   listNodes(): Promise<KubeNode[]> {
     return listNodes(this.controllers, this.limits);
@@ -104,6 +77,7 @@ export class KubeClient implements KubeApi {
     return parseKubeNode(await this.patch(`${NODES}/${name}`, body));
   }
 
+  /** Does nothing if the node does not exist. The other deletions work in the same way. */
   deleteNode(name: string): Promise<void> {
     return this.delete(`${NODES}/${name}`);
   }
@@ -125,18 +99,19 @@ export class KubeClient implements KubeApi {
     return this.delete(`${CONTROL_NODES}/${name}`);
   }
 
+  /** When the kubelet of a node last renewed its lease. Changes about every 10 s while it runs. */
   async kubeletRenewal(name: string): Promise<string | undefined> {
     const path = `/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/${name}`;
-    const found = await new KubeRestClient(this.controllers, this.limits).get(path);
+    const found = await this.objects.get(path);
     return lease.safeParse(found?.spec).data?.renewTime;
   }
 
   workingDuties(node: KubeNode): Promise<NodeDuty[]> {
-    return workingDuties(new KubeRestClient(this.controllers, this.limits), node);
+    return workingDuties(this.objects, node);
   }
 
   resetNetworkProbe(node: string, anew: boolean): Promise<void> {
-    return resetNetworkProbe(this.controllers, this.limits, node, anew);
+    return resetNetworkProbe(this.objects, node, anew);
   }
 
   async listPods(node: string): Promise<Pod[]> {
@@ -150,51 +125,54 @@ export class KubeClient implements KubeApi {
   }
 
   listVolumes(): Promise<PersistentVolume[]> {
-    return listPersistentVolumes(new KubeRestClient(this.controllers, this.limits));
+    return listPersistentVolumes(this.objects);
   }
 
+  /** The PVCs that have a volume, and are being deleted. */
   listDeletedClaims(): Promise<DeletedClaim[]> {
-    return listDeletedClaims(new KubeRestClient(this.controllers, this.limits));
+    return listDeletedClaims(this.objects);
   }
 
+  /** Retains the volumes of those that the pods of the node hold, and returns these PVCs. */
   async retainVolumesHeldOn(node: string): Promise<DeletedClaim[]> {
-    const objects = new KubeRestClient(this.controllers, this.limits);
-    return retainHeldVolumes(objects, await this.listPods(node));
+    return retainHeldVolumes(this.objects, await this.listPods(node));
   }
 
   askForReplacement(pod: Pod, owner: PodOwner): Promise<Admission> {
-    return askForReplacement(new KubeRestClient(this.controllers, this.limits), pod, owner);
+    return askForReplacement(this.objects, pod, owner);
   }
 
   listPodWebhooks(): Promise<PodWebhook[]> {
-    return listPodWebhooks(new KubeRestClient(this.controllers, this.limits));
+    return listPodWebhooks(this.objects);
   }
 
+  /** Returns an empty list if the API does not have this kind. */
   listObjects(path: string, query?: ListQuery): Promise<KubeObject[]> {
-    return new KubeRestClient(this.controllers, this.limits).list(path, query);
+    return this.objects.list(path, query);
   }
 
+  /** By the name of the namespace. */
   async namespaceLabels(): Promise<Map<string, KubeLabels>> {
     const namespaces = await this.list("/api/v1/namespaces");
     return new Map(namespaces.map(({ metadata }) => [metadata.name, metadata.labels]));
   }
 
   listBalancedServices(): Promise<LoadBalancerService[]> {
-    return listLoadBalancers(new KubeRestClient(this.controllers, this.limits));
+    return listLoadBalancers(this.objects);
   }
 
   excludesStoppingNodes(): Promise<boolean> {
-    return excludesStoppingNodes(new KubeRestClient(this.controllers, this.limits));
+    return excludesStoppingNodes(this.objects);
   }
 
   /**
-   * The uid protects a new pod with the same name. A StatefulSet starts one on another node at
-   * once.
+   * Does nothing if the pod is gone, or if its namespace is being deleted. The uid protects a new
+   * pod with the same name. A StatefulSet starts one on another node at once.
    */
   async evict({ namespace, name, uid }: Pod): Promise<void> {
     const request = {
       method: "POST",
-      path: `/api/v1/namespaces/${namespace}/pods/${name}/eviction`,
+      path: `${podsApiPath(namespace)}/${name}/eviction`,
       headers: { accept: "application/json", "content-type": "application/json" },
       body: JSON.stringify({
         apiVersion: "policy/v1",
@@ -211,20 +189,14 @@ export class KubeClient implements KubeApi {
   }
 
   private patch(path: string, body: object): Promise<KubeObject> {
-    const objects = new KubeRestClient(this.controllers, this.limits);
-    return patchObject(objects, path, body).finally(this.onChange);
+    return patchObject(this.objects, path, body).finally(this.onChange);
   }
 
-  private async delete(path: string): Promise<void> {
-    const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-    await this.controllers
-      .request(this.limits, request)
-      .catch(ifNotFound(undefined))
-      .finally(this.onChange);
+  private delete(path: string): Promise<void> {
+    return this.objects.deleteByName(path).finally(this.onChange);
   }
 
   private list(path: string, query?: ListQuery): Promise<KubeObject[]> {
-    const objects = new KubeRestClient(this.controllers, this.limits);
-    return objects.listRequired(path, { limit: String(PAGE_SIZE), ...query });
+    return this.objects.listRequired(path, { limit: String(PAGE_SIZE), ...query });
   }
 }

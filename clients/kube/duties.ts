@@ -9,6 +9,7 @@ import { pendingNetworkProbe } from "./networkProbe";
 import { isConditionTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
+import { podsApiPath } from "./podPaths";
 
 /**
  * Annotation with the duties that worked before a change. It stays until they work again, so a
@@ -121,7 +122,7 @@ async function isMissing(objects: ObjectApi, node: KubeNode, before: NodeDuty): 
   const { replicas, selector } = workload.parse(found.spec);
   if (replicas === 0) return false;
   const labels = Object.entries(selector.matchLabels).map((label) => label.join("="));
-  const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`, {
+  const pods = await objects.list(podsApiPath(namespace), {
     labelSelector: labels.join(),
     // A daemon of Ceph whose data is on a claim may have moved to another node.
     ...(kind === "DaemonSet" && onNode(node)),

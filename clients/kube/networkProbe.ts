@@ -3,26 +3,22 @@
  * up its tunnel or load its programs. A pod gets its address before its image, so this has none.
  */
 import { z } from "zod";
-import type { Limits } from "../../base/wait";
-import { ifNotFound } from "./failure";
-import type { KubeRequestSender, ObjectApi } from "./objectClient";
+import type { KubeRestClient, ObjectApi } from "./objectClient";
+import { podsApiPath } from "./podPaths";
 
-const PODS = "/api/v1/namespaces/kube-system/pods";
+const PODS = podsApiPath("kube-system");
 const PREFIX = "pulumi-microvm-network-";
-const headers = { accept: "application/json", "content-type": "application/json" };
 
 export const isNetworkProbePod = ({ name }: { name: string }): boolean => name.startsWith(PREFIX);
 
 /** Removes the probe of a node at once. `anew`: starts another one. */
 export async function resetNetworkProbe(
-  api: KubeRequestSender,
-  limits: Limits,
+  objects: KubeRestClient,
   node: string,
   anew: boolean,
 ): Promise<void> {
   const name = PREFIX + node;
-  const path = `${PODS}/${name}?gracePeriodSeconds=0`;
-  await api.request(limits, { method: "DELETE", path, headers }).catch(ifNotFound(undefined));
+  await objects.deleteByName(`${PODS}/${name}`, 0);
   if (!anew) return;
   const spec = {
     nodeName: node,
@@ -30,8 +26,7 @@ export async function resetNetworkProbe(
     automountServiceAccountToken: false,
     containers: [{ name: "none", image: "pulumi-microvm.invalid/none", imagePullPolicy: "Never" }],
   };
-  const body = JSON.stringify({ apiVersion: "v1", kind: "Pod", metadata: { name }, spec });
-  await api.request(limits, { method: "POST", path: PODS, headers, body });
+  await objects.create(PODS, { apiVersion: "v1", kind: "Pod", metadata: { name }, spec });
 }
 
 const withoutAddress = z.object({ phase: z.literal("Pending"), podIP: z.undefined().optional() });

@@ -141,6 +141,11 @@ export class KubeRestClient implements ObjectApi {
     await this.send("DELETE", path, options).catch(ifNotFound(undefined));
   }
 
+  /** Deletes whichever object has this name now. Succeeds if there is none. */
+  async deleteByName(path: string, gracePeriodSeconds?: number): Promise<void> {
+    await this.send("DELETE", path, { gracePeriodSeconds }).catch(ifNotFound(undefined));
+  }
+
   private send(method: string, path: string, content: object): Promise<HttpAnswer> {
     const body = JSON.stringify(content);
     const headers = {

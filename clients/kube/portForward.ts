@@ -11,6 +11,7 @@ import { API_PORT } from "../../contract/names";
 import { readHttpAnswer } from "./connection";
 import type { ApiConnection } from "./connection";
 import { parseKubeApiError } from "./failure";
+import { podsApiPath } from "./podPaths";
 
 export interface PodPort {
   namespace: string;
@@ -34,7 +35,7 @@ export async function openPortForward(
   const target = `${namespace}/${pod}:${port}`;
   const wait = new Wait(connection.endpoint.name, limits);
   wait.doing = () => `opening a port-forward to ${target}`;
-  const path = `/api/v1/namespaces/${namespace}/pods/${pod}/portforward?ports=${port}`;
+  const path = `${podsApiPath(namespace)}/${pod}/portforward?ports=${port}`;
   return wait.until(opened(connection, path, target, wait.signal));
 }
 

@@ -2,6 +2,7 @@
 import { z } from "zod";
 import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
+import { podsApiPath } from "../kube/podPaths";
 import { shortReason } from "../kube/podWaitLimit";
 import { mountedClaims } from "../kube/volumes";
 
@@ -125,7 +126,7 @@ async function unreadyPods(
   const labelSelector = Object.entries(selector)
     .map(([key, value]) => `${key}=${value}`)
     .join(",");
-  const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`, { labelSelector });
+  const pods = await objects.list(podsApiPath(namespace), { labelSelector });
   return pods.filter((one) => !isConditionTrue(one, "Ready")).slice(0, PODS);
 }
 

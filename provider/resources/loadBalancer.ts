@@ -8,8 +8,9 @@ import { ProviderError, ignoreUnreachable } from "../../base/errors";
 import { fluxWriterIn } from "../../clients/flux/writers";
 import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../clients/helm/ownership";
 import { Applier } from "../../clients/kube/apply";
-import { ifNotFound, withKubeErrors } from "../../clients/kube/failure";
+import { withKubeErrors } from "../../clients/kube/failure";
 import type { KubeObject } from "../../clients/kube/objectClient";
+import { KubeRestClient } from "../../clients/kube/objectClient";
 import { L2_POLICIES_PATH, POOLS, parseCiliumIpPool } from "../../clients/kube/servicePools";
 import type { LoadBalancerIpPool } from "../../clients/kube/servicePools";
 import { PodWaitLimit } from "../../clients/kube/podWaitLimit";
@@ -150,13 +151,11 @@ export const loadBalancerResource: ResourceDefinition<Inputs, State> = {
 
   /** The addresses are no longer claimed, so the cluster must stop announcing them. */
   async remove(context, wanted) {
+    const objects = new KubeRestClient(context.pool.cluster(), context);
     for (const { path, object } of (await look(context, wanted)).own) {
-      const labels = object?.metadata.labels ?? {};
+      const { labels = {}, uid = "" } = object?.metadata ?? {};
       if (!isOurs(labels, context.urn) || fluxWriterIn(labels) !== undefined) continue;
-      const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-      await withKubeErrors(NAME, wanted.cluster, () =>
-        context.pool.cluster().request(context, request).catch(ifNotFound(undefined)),
-      );
+      await withKubeErrors(NAME, wanted.cluster, () => objects.delete(path, uid));
     }
   },
 };

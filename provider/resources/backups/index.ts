@@ -11,7 +11,8 @@ import { UNKNOWN_VALUE } from "../../../base/wire";
 import { readRepositoryIds } from "../../../clients/backups/installation";
 import { Applier, objectApiPath } from "../../../clients/kube/apply";
 import type { ObjectToApply } from "../../../clients/kube/apply";
-import { ifNotFound, withKubeErrors } from "../../../clients/kube/failure";
+import { withKubeErrors } from "../../../clients/kube/failure";
+import { KubeRestClient } from "../../../clients/kube/objectClient";
 import {
   BACKUP_AGENT_NAME,
   CLUSTER_REPOSITORY_END,
@@ -137,11 +138,10 @@ export const backupsResource: ResourceDefinition<Inputs, State> = {
   async remove(context, wanted) {
     const own = backupObjects(wanted, "").filter(({ kind }) => kind !== "Namespace");
     const records = [REPOSITORY_IDS_NAME, UPLOAD_RESULT_NAME].map((name) => backupConfigMap(name));
+    const objects = new KubeRestClient(context.pool.cluster(), context);
     await withKubeErrors(NAME, wanted.cluster, async () => {
-      for (const path of [...own.reverse(), ...records].map(pathOf)) {
-        const request = { method: "DELETE", path, headers: { accept: "application/json" } };
-        await context.pool.cluster().request(context, request).catch(ifNotFound(undefined));
-      }
+      for (const path of [...own.reverse(), ...records].map(pathOf))
+        await objects.deleteByName(path);
     });
   },
 };

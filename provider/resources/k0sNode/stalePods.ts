@@ -16,6 +16,7 @@ import type { KubeApi } from "../../../clients/kube/client";
 import { ApiFailure, isMultiplePdbError, isTooManyRequests } from "../../../clients/kube/failure";
 import { parsePod } from "../../../clients/kube/objects";
 import type { KubeNode, Pod } from "../../../clients/kube/objects";
+import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   POD_SETTINGS_KEY,
   nextPodSettingsRecord,
@@ -190,7 +191,7 @@ async function listReady(
   const onNode = { fieldSelector: `spec.nodeName=${hostName}` };
   const query = { labelSelector: service.labelSelector, ...(service.isOfDaemonSet && onNode) };
   const objects = context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-  const all = await objects.list(`/api/v1/namespaces/${service.namespace}/pods`, query);
+  const all = await objects.list(podsApiPath(service.namespace), query);
   return all.map(parsePod).flatMap(({ uid, isReady }) => (isReady ? uid : []));
 }
 

@@ -5,6 +5,7 @@
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { holdsClaim, isHolderPod } from "../../../clients/kube/heldClaims";
 import { parsePod } from "../../../clients/kube/objects";
+import { podsApiPath } from "../../../clients/kube/podPaths";
 import { listDeletedClaims } from "../../../clients/kube/volumes";
 import { distinctClaimLosses } from "../../../contract/deletedClaims";
 import type { ClaimLoss } from "../../../contract/deletedClaims";
@@ -34,7 +35,7 @@ function findLosses(context: Context, wanted: Inputs): Promise<ClaimLoss[]> {
     const all = await listDeletedClaims(objects);
     const deleted = all.filter(({ name }) => name.startsWith(`${namespace}/`));
     if (deleted.length === 0) return [];
-    const pods = await objects.list(`/api/v1/namespaces/${namespace}/pods`);
+    const pods = await objects.list(podsApiPath(namespace));
     const staying = pods.map(parsePod).filter((pod) => !pod.isTerminating && !isHolderPod(pod));
     const losses = deleted.flatMap((claim) =>
       staying.filter((pod) => holdsClaim(pod, claim)).map(({ node = "" }) => ({ ...claim, node })),

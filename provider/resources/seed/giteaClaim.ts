@@ -19,6 +19,7 @@ import { describeRetainedClaim, retainHeldVolumes } from "../../../clients/kube/
 import { KubeRestClient, isConditionTrue } from "../../../clients/kube/objectClient";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { parsePod } from "../../../clients/kube/objects";
+import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import {
   mountedClaims,
   getPersistentVolume,
@@ -38,9 +39,6 @@ const owners = z.array(z.object({ kind: z.string() })).default([]);
 
 const usesClaim = (spec: unknown, { metadata }: KubePvc): boolean =>
   mountedClaims({ spec }).includes(metadata.name);
-
-const podPath = ({ metadata }: KubeObject): string =>
-  `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}`;
 
 const apiFor = (context: Context): KubeRestClient =>
   new KubeRestClient(context.pool.releases().cluster, context);
@@ -90,7 +88,7 @@ async function keepHeldVolumes(
 }
 
 async function listPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<KubeObject[]> {
-  const all = await objects.list(`/api/v1/namespaces/${claim.metadata.namespace}/pods`);
+  const all = await objects.list(podsApiPath(claim.metadata.namespace));
   return all.filter(({ spec }) => usesClaim(spec, claim));
 }
 
@@ -102,7 +100,7 @@ async function endPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<
     const node =
       nodeName === undefined ? undefined : await objects.get(`/api/v1/nodes/${nodeName}`);
     const isAlive = node !== undefined && isConditionTrue(node, "Ready");
-    await objects.delete(podPath(pod), pod.metadata.uid, isAlive ? undefined : 0);
+    await objects.delete(podApiPath(pod), pod.metadata.uid, isAlive ? undefined : 0);
   }
   return pods.length === 0;
 }
@@ -123,7 +121,7 @@ export async function endPodsOnForgottenNodes(context: Context): Promise<void> {
     await keepHeldVolumes(context, pods);
     for (const pod of pods) {
       const kinds = owners.parse(pod.metadata["ownerReferences"]).map(({ kind }) => kind);
-      if (kinds.includes("ReplicaSet")) await objects.delete(podPath(pod), pod.metadata.uid, 0);
+      if (kinds.includes("ReplicaSet")) await objects.delete(podApiPath(pod), pod.metadata.uid, 0);
     }
   }
 }

@@ -77,7 +77,7 @@ function world(workloads = ALL) {
     if (method === "POST" && network.refusesPods) throw parseKubeApiError(403, "{}");
     if (["POST", "DELETE"].includes(method)) {
       network.isProbed = method === "POST";
-      return {};
+      return { kind: "Pod" };
     }
     if (last === "pulumi-microvm-network-w1" && network.isProbed) {
       return { status: { phase: "Pending", ...(network.works && { podIP: "192.0.2.9" }) } };
