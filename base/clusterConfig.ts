@@ -18,3 +18,10 @@ export function vmNameLookup({ members }: Members): (hostName: string) => string
     members[hostName] === undefined ? hostName : `${hostName} (not in the site)`;
   return (hostName) => vms.get(hostName) ?? own(hostName);
 }
+
+export const namedMembers = <T>({
+  members,
+}: {
+  members: Record<string, T>;
+}): (T & { name: string })[] =>
+  Object.entries(members).map(([name, member]) => ({ ...member, name }));

@@ -2,10 +2,11 @@
  * The errors of the provider. Each error has one of a fixed set of causes, names the failed step,
  * and suggests a remedy.
  */
+import { errorText } from "../contract/errors";
 import { withRemedyBelow } from "../contract/faults";
 import type { WireMap } from "./wire";
 
-export { errorText } from "../contract/errors";
+export { errorText };
 
 export type ErrorReason =
   | "unreachable" // no connection; the state of the host is unknown
@@ -97,6 +98,9 @@ const CAUSES: readonly ErrorReason[] = [
 export function parseErrorReason(text: string): ErrorReason {
   return CAUSES.find((cause) => cause === text) ?? "operation";
 }
+
+export const errorWithoutRemedy = (error: unknown): string =>
+  error instanceof ProviderError ? error.what : errorText(error);
 
 export function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(String(error));

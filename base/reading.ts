@@ -1,5 +1,5 @@
 /** The result of a read that can fail: what was seen, or why it was not seen. */
-import { ProviderError, errorText } from "./errors";
+import { errorWithoutRemedy } from "./errors";
 
 export interface FailedRead {
   /** `the pods` */
@@ -28,7 +28,7 @@ export function takeReading<T>(part: string, read: Promise<T>): Promise<Reading<
   return read.then(asRead, (error: unknown) => ({
     isRead: false,
     part,
-    reason: error instanceof ProviderError ? error.what : errorText(error),
+    reason: errorWithoutRemedy(error),
   }));
 }
 

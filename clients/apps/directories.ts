@@ -11,7 +11,7 @@ import type { HostClient } from "../host/host";
 import type { Call } from "../host/operation";
 import { splitScriptRows } from "../host/rows";
 import { formatSnapshotTime } from "../backups/history";
-import { isProvisionedName } from "../kube/volumes";
+import { isProvisionedName, localVolumePath } from "../kube/volumes";
 import type { PersistentVolume } from "../kube/volumes";
 import { localVolumeNode } from "./localData";
 
@@ -50,8 +50,7 @@ const encodePath = (path: string): string => Buffer.from(path).toString("base64"
 const isWithin = (path: string, top: string): boolean =>
   posix.join(path, "/").startsWith(posix.join(top, "/"));
 
-const pathOf = ({ spec }: PersistentVolume): string | [] =>
-  (spec.local ?? spec.hostPath)?.path || [];
+const pathOf = (volume: PersistentVolume): string | [] => localVolumePath(volume) || [];
 
 interface DirectorySearch {
   known: readonly PersistentVolume[];

@@ -5,7 +5,7 @@ import { kubeTitle } from "../helm/manifests";
 import { ONE_PAGE, isConditionTrue, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { isHolderPod } from "../kube/heldClaims";
-import { labelRequirement, parsePod, selects } from "../kube/objects";
+import { labelSelectorSchema, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
 import {
   hasNoReadyPod,
@@ -199,12 +199,7 @@ function maskMessages(object: KubeObject, mask: (text: string) => string): KubeO
   return parseKubeObject(JSON.parse(JSON.stringify(object, masked)));
 }
 
-const withSelector = z.object({
-  selector: z.object({
-    matchLabels: z.record(z.string(), z.string()).default({}),
-    matchExpressions: z.array(labelRequirement).default([]),
-  }),
-});
+const withSelector = z.object({ selector: labelSelectorSchema });
 
 function isPodOf(workload: KubeObject): (pod: KubeObject) => boolean {
   const { selector } = withSelector.parse(workload.spec);

@@ -8,6 +8,7 @@ import {
   allowsNode,
   listPersistentVolumes,
   listVolumeClaims,
+  localVolumePath,
   mountedClaims,
   pvcTitle,
 } from "../kube/volumes";
@@ -45,10 +46,6 @@ export function mayWriteTo({ spec }: KubeObject, claim: string): boolean {
     .flatMap(({ volumeMounts }) => volumeMounts)
     .some(({ name, readOnly }) => names.includes(name) && !readOnly);
 }
-
-/** The directory of a volume that is on the disk of a worker. */
-export const localVolumePath = ({ spec }: PersistentVolume): string | undefined =>
-  (spec.local ?? spec.hostPath)?.path;
 
 /** By name. */
 export async function listReadyNodes(objects: ObjectApi): Promise<KubeObject[]> {

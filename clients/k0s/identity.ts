@@ -3,14 +3,13 @@
  * for other members. Changes nothing.
  */
 import { X509Certificate } from "node:crypto";
-import { ProviderError } from "../../base/errors";
+import { ProviderError, errorWithoutRemedy } from "../../base/errors";
 import { LOST_CLUSTER_REMEDY } from "../../base/remedies";
 import { isFuture } from "../host/facts/k0sFacts";
 import type { Call } from "../host/operation";
 import { isSlowToAnswer } from "../../base/silences";
 import { within } from "../../base/wait";
 import { noControllerError } from "../kube/failure";
-import { errorWithoutRemedy } from "../kube/noAnswer";
 import type { K0sGuestApi, K0sFacts } from "./k0sGuest";
 import type { KubeCert } from "../kube/connection";
 

@@ -34,7 +34,7 @@ export interface ClusterWaitOptions {
   /** The reason for the wait, for the status line and the error. */
   why?: (observed: K0sState) => string;
   remedy?: string;
-  pollMs?: number;
+  pollMs?: number | undefined;
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Sends requests to any controller whose API answers. */
 import { setMaxListeners } from "node:events";
 import type { Duplex } from "node:stream";
-import { ProviderError } from "../../base/errors";
+import { ProviderError, errorWithoutRemedy } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { printable } from "../../base/printable";
@@ -11,7 +11,6 @@ import { API_CONNECT_SECONDS } from "./connection";
 import type { HttpAnswer, ApiConnection, KubeApiRequest } from "./connection";
 import { API_PORT } from "../../contract/names";
 import { ApiFailure, parseKubeApiError, noControllerError, isFailureStatus } from "./failure";
-import { errorWithoutRemedy } from "./noAnswer";
 import { openPortForward } from "./portForward";
 import type { PodPort } from "./portForward";
 import { waitThroughApiPause, watchApiUntilBroken } from "./readyz";

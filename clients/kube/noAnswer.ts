@@ -1,12 +1,8 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
-import { ProviderError, isLoginRejected, errorText } from "../../base/errors";
+import { ProviderError, isLoginRejected } from "../../base/errors";
 import type { ErrorReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
 import { nodeErrorCode } from "../../contract/errors";
-
-export function errorWithoutRemedy(error: unknown): string {
-  return error instanceof ProviderError ? error.what : errorText(error);
-}
 
 /** The API accepts connections, but has not answered in time. That is no sign of lost data. */
 export class SlowApiError extends ProviderError {

@@ -1,14 +1,11 @@
 /** The fields of Kubernetes' objects that the provider reads. Pure. */
 import { z } from "zod";
-import type { Toleration } from "../../contract/names";
+import type { Taint, Toleration } from "../../contract/names";
 import { printable } from "../../base/printable";
 
 export type KubeLabels = Readonly<Record<string, string>>;
 
-export interface NodeTaint {
-  key: string;
-  value: string;
-  effect: string;
+export interface NodeTaint extends Taint {
   /** Only taints that Kubernetes itself sets have this field. A patch must keep it. */
   timeAdded?: string;
 }

@@ -1,9 +1,9 @@
 /** Asks an API server whether it works. Without etcd, it lets other requests wait for a minute. */
-import { ProviderError } from "../../base/errors";
+import { ProviderError, errorWithoutRemedy } from "../../base/errors";
 import { pause, within } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import type { ApiConnection } from "./connection";
-import { SlowApiError, errorWithoutRemedy } from "./noAnswer";
+import { SlowApiError } from "./noAnswer";
 
 const READY_SECONDS = 10;
 /** A slow request is repeated until then. With the last attempt, it waits for 30 s. */

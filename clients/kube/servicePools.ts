@@ -5,7 +5,7 @@ import type { AddressSpan } from "../../contract/addressSpans";
 import { STOPPING } from "../../contract/loadBalancer";
 import { isConditionTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
-import { labelRequirement, selects } from "./objects";
+import { labelSelectorSchema, selects } from "./objects";
 import type { KubeLabels, Selector } from "./objects";
 import type { LoadBalancerService } from "./services";
 
@@ -23,12 +23,7 @@ export const NAMESPACE_LABEL = "io.kubernetes.service.namespace";
 export const SERVICE_NAME_LABEL = "io.kubernetes.service.name";
 
 /** An absent selector selects everything. */
-const selector = z
-  .object({
-    matchLabels: z.record(z.string(), z.string()).default({}),
-    matchExpressions: z.array(labelRequirement).default([]),
-  })
-  .catch({ matchLabels: {}, matchExpressions: [] });
+const selector = labelSelectorSchema.catch({ matchLabels: {}, matchExpressions: [] });
 
 export const parseLabelSelector = (stated: unknown): Selector => selector.parse(stated);
 

@@ -145,6 +145,13 @@ export const pvApiPath = ({ metadata }: PersistentVolume): string => `${PV_API}/
 export const isProvisionedName = (name: string): boolean =>
   /^pvc-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name);
 
+/** The directory of a volume on the disk of a worker. Undefined for the volume of a driver. */
+export const localVolumePath = ({
+  spec,
+}: {
+  spec: Pick<PersistentVolume["spec"], "local" | "hostPath">;
+}): string | undefined => (spec.local ?? spec.hostPath)?.path;
+
 export const hasRetainPolicy = ({ spec }: PersistentVolume): boolean =>
   spec.persistentVolumeReclaimPolicy === "Retain";
 

@@ -3,12 +3,11 @@
  * wait.
  */
 import { ApiFailure } from "../kube/failure";
-import { errorWithoutRemedy } from "../kube/noAnswer";
 import type { ImagePull } from "../kube/imagePulls";
 import type { PodWaitLimit } from "../kube/podWaitLimit";
 import type { ObjectApi } from "../kube/objectClient";
 import { growingPollPause } from "../k0s/waiting";
-import { ProviderError, hasReason, isConnectionLost } from "../../base/errors";
+import { ProviderError, errorWithoutRemedy, hasReason, isConnectionLost } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { PollAgain, cancelledError, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";

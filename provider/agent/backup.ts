@@ -1,11 +1,11 @@
 /** Backs up the PVCs of this worker, one after another. Each attempt ends with a receipt. */
 import { randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
-import { ProviderError } from "../../base/errors";
+import { errorWithoutRemedy } from "../../base/errors";
 import { outputOf } from "../../base/process";
 import type { ClaimOutcome } from "../../clients/backups/agent";
 import { findLaterLine } from "../../clients/backups/lines";
-import { localVolumePath, placeClaims } from "../../clients/backups/placement";
+import { placeClaims } from "../../clients/backups/placement";
 import type { PlacedClaim } from "../../clients/backups/placement";
 import {
   claimPathInSnapshot,
@@ -14,10 +14,9 @@ import {
   readSnapshotTags,
 } from "../../clients/backups/receipts";
 import type { ListedSnapshot } from "../../clients/backups/receipts";
-import { getPvc, isProvisionedName, pvcTitle } from "../../clients/kube/volumes";
+import { getPvc, isProvisionedName, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, REATTACHED } from "../../contract/claimBackups";
-import { errorText } from "../../contract/errors";
 import { ifWorkerLockIsFree, withWorkerLock } from "./lock";
 import { captureMoment } from "./moment/capture";
 import type { Captured } from "./moment/capture";
@@ -77,7 +76,7 @@ async function backUpClaim(worker: Worker, target: ClaimToBackUp): Promise<Claim
   const outcome: ClaimOutcome = { claim: pvcTitle(metadata), result: "failed" };
   const fail = (error: unknown): void => {
     worker.signal.throwIfAborted();
-    const cause = error instanceof ProviderError ? error.what : errorText(error);
+    const cause = errorWithoutRemedy(error);
     Object.assign(outcome, { result: "failed", fault: "error", cause });
   };
   let read: Captured["kind"] | undefined;

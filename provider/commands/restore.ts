@@ -18,6 +18,7 @@
  *   it.
  */
 import type { Readable } from "node:stream";
+import { namedMembers } from "../../base/clusterConfig";
 import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import type { ClusterConfig } from "../../contract/resources/config";
@@ -28,11 +29,7 @@ import { FORGOTTEN_HOST_REMEDY, LOST_CLUSTER_REMEDY } from "../../base/remedies"
 import { contactGuest, guestOf } from "../../observation/guests";
 import type { GuestContactResult, GuestLocation } from "../../observation/guests";
 import type { Context } from "../lifecycle/resource";
-import {
-  kubeletsBeside,
-  namedMembers,
-  restartKubeletsAndEndRestore,
-} from "../resources/k0sCluster/endRestore";
+import { kubeletsBeside, restartKubeletsAndEndRestore } from "../resources/k0sCluster/endRestore";
 import { retryWhileLate } from "../resources/shared/slots";
 import { RESTORE_REASON } from "../resources/member/data";
 

@@ -259,7 +259,7 @@ export async function awaitMembersReady(disruption: MemberDisruption): Promise<v
         name,
         what: isController(role) ? "its API answers again" : "its node is Ready again",
         seconds: call.workSeconds,
-        ...(pollMs !== undefined && { pollMs }),
+        pollMs,
         until: (observed) => isMemberHealthy(hostName, role, observed) && isBack(name, role),
         why: ({ nodes }) => nodes.get(hostName)?.notReady ?? "",
         act: async ({ nodes }) => {
@@ -296,7 +296,7 @@ export async function awaitDuties({
       what: "its pod network and its storage work again",
       seconds: call.workSeconds,
       podsOf: hostName,
-      ...(pollMs !== undefined && { pollMs }),
+      pollMs,
       until: ({ nodes }) => {
         const node = nodes.get(hostName);
         return node?.isReady === true && node.missingDuties === undefined;

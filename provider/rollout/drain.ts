@@ -11,11 +11,10 @@ import type { KubeApi } from "../../clients/kube/client";
 import { isMultiplePdbError, isTooManyRequests } from "../../clients/kube/failure";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import { announceAgain, hasStoppingLabel } from "./announcements";
-import { ADD_NODE_REMEDY, findFinalizerDelays } from "./drainForecast";
+import { ADD_NODE_REMEDY, findFinalizerDelays, podsToEnd } from "./drainForecast";
 import {
   describeBlockedEviction,
   isEvictionBlocked,
-  isLeft,
   podsToEvictNext,
   podName,
   drainRefusal,
@@ -100,12 +99,6 @@ export async function cordonAndDrainNode(call: Call, wanted: Drain): Promise<voi
     await uncordonEvenIfCancelled(call, wanted);
     throw error;
   }
-}
-
-function podsToEnd(pods: readonly Pod[], { rules, targets, isLeaving }: Drain): Pod[] {
-  return pods.filter(
-    (pod) => !isLeft(pod, rules) && (isLeaving === true || toleratesSomeTarget(pod, targets)),
-  );
 }
 
 /**

@@ -5,7 +5,7 @@ import { plural, shortList } from "../../contract/plural";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
 import { toleratesSomeTarget, whyNoTargetTakes } from "./placement";
 import type { Surroundings, TargetNode } from "./placement";
-import { budgetsOf, isLeft, podName, drainRefusal, podVerdict } from "./podRules";
+import { budgetsOf, podName, drainRefusal, podVerdict } from "./podRules";
 import type { DrainRules } from "./podRules";
 
 export const ADD_NODE_REMEDY =
@@ -42,11 +42,18 @@ export interface DrainForecast {
 /** An obstacle, and whether it stays until somebody acts. */
 type Finding = FaultAndRemedy & { isLasting: boolean };
 
-export function forecastDrain(drain: PlannedDrain): DrainForecast {
-  const { rules, targets, isLeaving = false, budgets } = drain;
-  const ending = drain.pods.filter(
-    (pod) => !isLeft(pod, rules) && (isLeaving || toleratesSomeTarget(pod, targets)),
+export function podsToEnd(
+  pods: readonly Pod[],
+  { rules, targets, isLeaving = false }: Pick<PlannedDrain, "rules" | "targets" | "isLeaving">,
+): Pod[] {
+  return pods.filter(
+    (pod) => podVerdict(pod, rules) !== "leave" && (isLeaving || toleratesSomeTarget(pod, targets)),
   );
+}
+
+export function forecastDrain(drain: PlannedDrain): DrainForecast {
+  const { rules, budgets } = drain;
+  const ending = podsToEnd(drain.pods, drain);
   const guarded = ending.filter(
     (pod) => podVerdict(pod, rules) !== "wait" && pod.isPending !== true,
   );

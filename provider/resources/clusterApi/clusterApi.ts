@@ -15,14 +15,14 @@ import { requireCa } from "../../../clients/k0s/identity";
 import { ApiConnection } from "../../../clients/kube/connection";
 import type { KubeLogin } from "../../../clients/kube/connection";
 import type { FaultAndRemedy } from "../../../contract/faults";
-import { SlowApiError, errorWithoutRemedy } from "../../../clients/kube/noAnswer";
+import { SlowApiError } from "../../../clients/kube/noAnswer";
 import {
   ApiNotReadyError,
   requireApiReady,
   waitThroughApiPause,
 } from "../../../clients/kube/readyz";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, isUnanswered } from "../../../base/errors";
+import { ProviderError, errorWithoutRemedy, isUnanswered } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { within } from "../../../base/wait";
 import type { Limits } from "../../../base/wait";
@@ -57,7 +57,7 @@ async function look(context: Context, wanted: Inputs): Promise<void> {
   refuseProxy(wanted);
   const { endpoint, caFingerprint, cluster } = wanted;
   // The identity is read from one controller after the other, and the first ones may be down.
-  const reading = { ...context, ...within(context, ANSWER_SECONDS) };
+  const reading = within(context, ANSWER_SECONDS);
   const login = await context.pool.cluster().login(reading);
   requireCa(cluster, login, caFingerprint);
   await context.pool.silences.run(`endpoint ${endpoint}`, () => ask(context, wanted, login));
@@ -102,7 +102,7 @@ async function ask(
 
 function whenReady(context: Context, wanted: Inputs): Promise<void> {
   const doing = `waiting for the API at ${wanted.endpoint}:${API_PORT}`;
-  const call = { ...context, ...within(context, context.workSeconds) };
+  const call = within(context, context.workSeconds);
   return retryUntilReachable(call, { name: wanted.cluster, doing }, () => look(context, wanted));
 }
 

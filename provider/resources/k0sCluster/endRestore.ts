@@ -1,8 +1,9 @@
 /** The last steps of commands/restore.ts. If a restore is interrupted, the next `up` does them. */
+import { namedMembers } from "../../../base/clusterConfig";
 import { errorText } from "../../../base/errors";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { isWorker } from "../../../contract/names";
-import type { ClusterConfig, ClusterMember } from "../../../contract/resources/config";
+import type { ClusterConfig } from "../../../contract/resources/config";
 import { guestOf } from "../../../observation/guests";
 import type { GuestLocation } from "../../../observation/guests";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
@@ -13,9 +14,6 @@ import { retryWhileLate } from "../shared/slots";
 export function kubeletsBeside(config: ClusterConfig, { name }: { name: string }): GuestLocation[] {
   return namedMembers(config).filter((one) => isWorker(one.role) && one.name !== name);
 }
-
-export const namedMembers = ({ members }: ClusterConfig): (ClusterMember & { name: string })[] =>
-  Object.entries(members).map(([name, member]) => ({ name, ...member }));
 
 /**
  * Does the remaining steps of an interrupted restore. `resumed`: the controllers that run again.

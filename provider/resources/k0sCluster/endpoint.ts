@@ -1,6 +1,7 @@
 /** Finds changes of the controllers or the endpoint after which kubeconfigs reach no API. */
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
+import { namedMembers } from "../../../base/clusterConfig";
 import { pulumiCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { isController } from "../../../contract/names";
@@ -84,11 +85,8 @@ export async function checkApiEndpoint(
   );
 }
 
-function controllersIn(members: Inputs["members"]): Controller[] {
-  return Object.entries(members)
-    .map(([name, member]) => ({ ...member, name }))
-    .filter(({ role }) => isController(role));
-}
+const controllersIn = (members: Inputs["members"]): Controller[] =>
+  namedMembers({ members }).filter(({ role }) => isController(role));
 
 function lossesOf({ pool }: Context, wanted: Inputs, before: Inputs): Loss[] {
   const now = controllersIn(wanted.members);

@@ -110,7 +110,7 @@ export async function withKubeconfig(
     if (state.kubeconfig !== "") return moved;
   }
   const cluster = context.pool.cluster();
-  const call = { ...context, ...within(context, API_SECONDS) };
+  const call = within(context, API_SECONDS);
   const account = new AdminAccount(cluster, call);
   const issue = () => account.issueToken(kubeconfigAccount(state.kubeconfig));
   const login = await retryUntilReachable(

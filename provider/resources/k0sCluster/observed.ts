@@ -132,7 +132,7 @@ async function wholeView(
   wanted: Inputs,
   recorded: State,
 ): Promise<ClusterView | undefined> {
-  const call = { ...context, ...within(context, ANSWER_SECONDS) };
+  const call = within(context, ANSWER_SECONDS);
   try {
     const cluster = context.pool.cluster();
     // The identity usually comes from the first controller, so its probe need not wait for that.

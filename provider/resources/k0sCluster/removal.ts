@@ -14,6 +14,7 @@ import type { MemberInputs } from "../member/view";
 import { STOPPED_BY_DESTROY } from "../member/data";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { guestOf, contactableHosts } from "../../../observation/guests";
+import { onAllMembers } from "./stop";
 
 const RELEASE_SECONDS = 60;
 /** More than the time after which systemd kills a VMM. */
@@ -22,12 +23,10 @@ const STOP_MS = 330_000;
 /** Stops k0s on all members, and removes the record of the founder. All data stays. */
 export async function removeCluster(context: Context, { name, members }: Inputs): Promise<void> {
   const all = Object.entries(members);
-  const stopped = all.map(([vm, member]) =>
+  // If one member fails, the others still stop.
+  await onAllMembers(all, ([vm, member]) =>
     retryWhileLate(context, () => stopMember(context, vm, member)),
   );
-  // If one member fails, the others still stop.
-  await Promise.allSettled(stopped);
-  await Promise.all(stopped);
   await releaseFounders(context, name, new Set(all.map(([, { host }]) => host)));
   // The earlier observation has votes that no longer count.
   if (context.pool.config.cluster !== undefined) context.pool.cluster().forget();

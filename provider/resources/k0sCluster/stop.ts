@@ -229,7 +229,7 @@ async function endPods(
   end: (guest: K0sGuest) => Promise<void>,
 ): Promise<Named[]> {
   const failed: Named[] = [];
-  await onAll(nodes, async (node) => {
+  await onAllMembers(nodes, async (node) => {
     const { absence, error: silence } = await contactGuest(context, node);
     try {
       if (absence === "silent") throw silence;
@@ -249,7 +249,7 @@ async function endPods(
  * VM of another stack.
  */
 function stopVms(context: Context, members: readonly Named[]): Promise<void> {
-  return onAll(members, async ({ name, host }) => {
+  return onAllMembers(members, async ({ name, host }) => {
     const { records, machineId } = await context.pool.get(host).read(context);
     const record = records.get(`vms/${name}`);
     refuseOtherOwners(stackOwnership(record, context), `${host}: VM ${name}`);
@@ -263,9 +263,9 @@ function stopVms(context: Context, members: readonly Named[]): Promise<void> {
  * Runs the work for all members at once. It throws the first failure only after all have ended, so
  * that no operation is left running.
  */
-async function onAll(
-  members: readonly Named[],
-  work: (member: Named) => Promise<void>,
+export async function onAllMembers<T>(
+  members: readonly T[],
+  work: (member: T) => Promise<void>,
 ): Promise<void> {
   const all = members.map(work);
   await Promise.allSettled(all);

@@ -11,6 +11,7 @@ import { within } from "../../../base/wait";
 import { USUAL_VOLUME_PLACE } from "../../../clients/apps/directories";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import type { KubeLabels, KubeNode } from "../../../clients/kube/objects";
+import { localVolumePath } from "../../../clients/kube/volumes";
 import { withRemedyBelow } from "../../../contract/faults";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
@@ -34,7 +35,6 @@ import {
   hasBoundClaim,
   listPinnedVolumes,
   namePinnedClaims,
-  pinnedVolumePath,
 } from "../member/pinnedVolumes";
 import type { PinnedVolume } from "../member/pinnedVolumes";
 import { pathAfterRename } from "../shared/renamed";
@@ -107,11 +107,11 @@ async function refuseHiddenData(
   volumes: readonly PinnedVolume[],
   change: Remount & { edit: string },
 ): Promise<void> {
-  const remounted = volumes.filter((one) => isRemounted(change, pinnedVolumePath(one)));
+  const remounted = volumes.filter((one) => isRemounted(change, localVolumePath(one)));
   const hidden = await selectOnlyCopies(context, context, worker, remounted);
   if (hidden.length === 0) return;
   const copyOf = (one: PinnedVolume): string | undefined =>
-    findPresentPath(change, pinnedVolumePath(one) ?? "");
+    findPresentPath(change, localVolumePath(one) ?? "");
   const copies = hidden.flatMap((one) => copyOf(one) ?? []);
   const existing = await lookForGuestPaths(context, worker, copies);
   const lost = hidden.filter((one) => existing.get(copyOf(one) ?? "") !== true);
@@ -215,7 +215,7 @@ async function checkJoin(context: Context, wanted: Inputs): Promise<FaultAndReme
   const observed = pool.cluster().observe(within(context, ANSWER_SECONDS));
   if ((await observed.catch(ignoreUnreachable)) === undefined) return [];
   const storage = await readStorage(context, name);
-  const local = storage?.volumes.filter((one) => pinnedVolumePath(one) !== undefined) ?? [];
+  const local = storage?.volumes.filter((one) => localVolumePath(one) !== undefined) ?? [];
   if (storage === undefined || local.length === 0) return [];
   const { vms, images } = await pool.get(host).read(context);
   const hasDisks =
@@ -250,10 +250,10 @@ async function findStrandedData(
     if (isWorker(member.role)) served.push({ [HOST_NAME_LABEL]: member.hostName ?? vm });
   }
   const stranded = storage.volumes.filter((one) => !served.some((of) => fitsNodeLabels(one, of)));
-  const paths = stranded.flatMap((one) => pinnedVolumePath(one) ?? []);
+  const paths = stranded.flatMap((one) => localVolumePath(one) ?? []);
   const existing = await lookForGuestPaths(context, wanted, paths);
   const exists = (one: PinnedVolume): boolean | undefined =>
-    existing.get(pinnedVolumePath(one) ?? "");
+    existing.get(localVolumePath(one) ?? "");
   const own = stranded.filter((one) => exists(one) !== false);
   if (own.length === 0) return [];
   const what =

@@ -76,7 +76,7 @@ export async function awaitNodeFinalizers(deleting: Deleting): Promise<K0sState>
       name: wanted.name,
       what: "its old objects are deleted",
       seconds: Math.min(FINALIZE_SECONDS, call.workSeconds),
-      ...(pollMs !== undefined && { pollMs }),
+      pollMs,
       until,
     });
   } catch (error) {

@@ -9,7 +9,12 @@ import { keepVolumesOfLostNode } from "../../rollout/endingPods";
 import { gate } from "../../rollout/gate";
 import type { MemberAccess } from "../../rollout/gate";
 import { awaitClusterState, retryUntilReachable } from "../../../clients/k0s/waiting";
-import { ProviderError, isConnectionLost, errorText } from "../../../base/errors";
+import {
+  ProviderError,
+  errorText,
+  errorWithoutRemedy,
+  isConnectionLost,
+} from "../../../base/errors";
 import { warnCall } from "../../../clients/host/operation";
 import type { Call } from "../../../clients/host/operation";
 import { retryWhileLate } from "../shared/slots";
@@ -334,7 +339,7 @@ function awaiting({ call, wanted, pollMs }: ClusterJoinTask) {
   const { name, role } = wanted;
   const log = k0sLogRemedy(name);
   const remedy = isController(role) ? `${log} If etcd lists it, ${STUCK_ETCD_REMEDY}` : log;
-  return { name, seconds: call.workSeconds, remedy, ...(pollMs !== undefined && { pollMs }) };
+  return { name, seconds: call.workSeconds, remedy, pollMs };
 }
 
 /** The time limit for invalidating a token. Tokens also expire by themselves after some minutes. */
@@ -375,7 +380,7 @@ async function retireToken(joining: ClusterJoinTask, isInvalidated: boolean): Pr
     if (!isInvalidated) await invalidate(joining);
   } catch (error) {
     if (call.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : errorText(error);
+    const cause = errorWithoutRemedy(error);
     throw new ProviderError(
       "operation",
       `${wanted.name} has joined, but its join token is still valid: ${cause}`,

@@ -1,4 +1,5 @@
 /** What a change of a member would do, and why it is refused. */
+import { namedMembers } from "../../../base/clusterConfig";
 import { isController } from "../../../contract/names";
 import { isK0sMember } from "../../../clients/k0s/observed";
 import type { K0sState } from "../../../clients/k0s/observed";
@@ -88,9 +89,9 @@ export async function refuseJoin(
  * hosts never come back.
  */
 function controllerInMaintenance({ pool }: Context): { name: string; host: string } | undefined {
-  return Object.entries(pool.cluster().config.members)
-    .map(([name, member]) => ({ name, ...member }))
-    .find(({ role, host }) => role === "controller" && pool.closed(host) === "in maintenance");
+  return namedMembers(pool.cluster().config).find(
+    ({ role, host }) => role === "controller" && pool.closed(host) === "in maintenance",
+  );
 }
 
 /** An API that this run has just stopped would be silent until the time limit. */

@@ -34,7 +34,7 @@ export async function ifClusterAnswers(
 ): Promise<void> {
   const { name } = context.pool.cluster().config;
   try {
-    await withKubeErrors(who, name, () => work({ ...context, ...within(context, ANSWER_SECONDS) }));
+    await withKubeErrors(who, name, () => work(within(context, ANSWER_SECONDS)));
   } catch (error) {
     if (context.signal.aborted || !isUnanswered(error)) throw error;
     warnOfSkippedCheck(context, who, what);

@@ -13,13 +13,13 @@ import { findGuestPaths } from "../../../clients/host/reads";
 import { holdsClaim, isHolderPod } from "../../../clients/kube/heldClaims";
 import { parsePod } from "../../../clients/kube/objects";
 import { podsApiPath } from "../../../clients/kube/podPaths";
-import { getPvc, isEphemeralClaim, pvcTitle } from "../../../clients/kube/volumes";
+import { getPvc, isEphemeralClaim, localVolumePath, pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { isWorker } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
 import { inheritedLockHolder } from "../../rollout/lockHolder";
-import { namePinnedClaims, pinnedVolumePath } from "./pinnedVolumes";
+import { namePinnedClaims } from "./pinnedVolumes";
 import type { PinnedVolume } from "./pinnedVolumes";
 
 export interface WorkerVm {
@@ -44,9 +44,9 @@ export async function selectOnlyCopies(
   if (volumes.length === 0 || !guardsDataOn(context, worker.host)) return [];
   const verdicts = await Promise.all(volumes.map((one) => isNeeded(context, call, one)));
   const needed = volumes.filter((_, index) => verdicts[index]);
-  const paths = needed.flatMap((one) => pinnedVolumePath(one) ?? []);
+  const paths = needed.flatMap((one) => localVolumePath(one) ?? []);
   const existing = await lookForGuestPaths(context, worker, paths);
-  return needed.filter((one) => existing.get(pinnedVolumePath(one) ?? "") !== false);
+  return needed.filter((one) => existing.get(localVolumePath(one) ?? "") !== false);
 }
 
 /** The owner gives the data up by deleting the PVC. `pvc move` deletes it too, but holds it. */

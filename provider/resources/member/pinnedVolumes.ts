@@ -2,7 +2,13 @@
 import { z } from "zod";
 import type { Call } from "../../../clients/host/operation";
 import type { KubeLabels, KubeNode } from "../../../clients/kube/objects";
-import { PV_API, allowsNode, nodeAffinity, pvcTitle } from "../../../clients/kube/volumes";
+import {
+  PV_API,
+  allowsNode,
+  localVolumePath,
+  nodeAffinity,
+  pvcTitle,
+} from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
@@ -37,17 +43,13 @@ export const hasBoundClaim = ({ status }: PinnedVolume): boolean => status.phase
 export const fitsNodeLabels = ({ spec }: PinnedVolume, labels: KubeLabels): boolean =>
   allowsNode(spec.nodeAffinity, labels);
 
-/** Where its node has the data. Undefined for the volume of a driver. */
-export const pinnedVolumePath = ({ spec }: PinnedVolume): string | undefined =>
-  (spec.local ?? spec.hostPath)?.path;
-
 /** `the claims shop/data and shop/logs` */
 export const namePinnedClaims = (volumes: readonly PinnedVolume[]): string =>
   `the PVCs ${list(volumes.map(({ spec }) => pvcTitle(spec.claimRef)))}`;
 
 /** Another node that fits can attach the volume of a driver, but lacks a local directory. */
 export const canVolumeMove = (volume: PinnedVolume, to: readonly KubeNode[]): boolean =>
-  pinnedVolumePath(volume) === undefined && to.some(({ labels }) => fitsNodeLabels(volume, labels));
+  localVolumePath(volume) === undefined && to.some(({ labels }) => fitsNodeLabels(volume, labels));
 
 /** The volumes whose claims lose their data if the node gets these labels, or ends (undefined). */
 export function findCutOffVolumes(

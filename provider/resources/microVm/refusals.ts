@@ -1,7 +1,7 @@
 /** The blockers of a `MicroVm` and of its import. */
 import type { VmEffect } from "../../../contract/changes/effects";
 import { VMS_DIRECTORY } from "../../../contract/names";
-import { ProviderError, errorText } from "../../../base/errors";
+import { ProviderError, errorWithoutRemedy } from "../../../base/errors";
 import type { HostFacts, VmFact } from "../../../clients/host/facts/hostFacts";
 import { ANSWER_SECONDS, requireSshForwarding } from "../../../clients/host/guest";
 import {
@@ -161,7 +161,7 @@ async function runsK0s(context: Context, { host, name, address }: VmSpec): Promi
     return k0s?.hasData === true && !isVmDown({ active: k0s.unit });
   } catch (error) {
     if (context.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : errorText(error);
+    const cause = errorWithoutRemedy(error);
     throw new ProviderError(
       "guest",
       `${name} may run k0s as a member of a cluster, and its guest cannot be read: ${cause}`,

@@ -113,6 +113,6 @@ async function renderAlone(context: Context, wanted: Inputs, how: How): Promise<
 }
 
 function runAlone(context: Context, wanted: Inputs, verb: string, args: string[]): Promise<string> {
-  const call = { ...context, ...within(context, CHART_SECONDS) };
+  const call = within(context, CHART_SECONDS);
   return context.pool.releases().helm.runAlone(call, seedHelmCommand(context, wanted, verb, args));
 }

@@ -1,5 +1,5 @@
 /** Grows the mounted file system of a volume in its guest. */
-import { ProviderError, errorText } from "../../../base/errors";
+import { errorWithoutRemedy } from "../../../base/errors";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
 import { readGuestFacts } from "../../../clients/host/guestLogin";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
@@ -21,7 +21,7 @@ export async function growFileSystemInGuest(context: Context, volume: Inputs): P
     return true;
   } catch (error) {
     if (context.signal.aborted) throw error;
-    const cause = error instanceof ProviderError ? error.what : errorText(error);
+    const cause = errorWithoutRemedy(error);
     context.log.warning(
       context.urn,
       `${host}: volume ${vm}.${volume.name} has its new size, ` +
