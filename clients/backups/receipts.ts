@@ -112,25 +112,11 @@ export interface BackupAttempt {
   drafts: string[];
 }
 
-export interface ClaimRecords {
-  snapshots: ClaimSnapshot[];
-  /** The receipt of the last attempt that has ended. */
-  lastReceipt: BackupReceipt | undefined;
-}
-
-/** `listed`: snapshots of the claim's namespace. `volume`: the one whose last attempt is wanted. */
-export function readClaimRecords(
+/** The oldest first. `listed`: snapshots of the claim's namespace. */
+export const listClaimSnapshots = (
   listed: readonly ListedSnapshot[],
   claim: string,
-  volume?: string,
-): ClaimRecords {
-  const attempts = listBackupAttempts(listed, claim);
-  const isOfVolume = (one: BackupReceipt): boolean => (one.volume ?? volume) === volume;
-  return {
-    snapshots: attempts.flatMap(({ snapshot }) => snapshot ?? []),
-    lastReceipt: attempts.flatMap(({ receipt }) => receipt ?? []).findLast(isOfVolume),
-  };
-}
+): ClaimSnapshot[] => listBackupAttempts(listed, claim).flatMap(({ snapshot }) => snapshot ?? []);
 
 /** The snapshots and the receipts of each claim, by NAMESPACE/NAME. Leaves out all others. */
 export function groupByClaim(all: readonly StoredSnapshot[]): Map<string, StoredSnapshot[]> {

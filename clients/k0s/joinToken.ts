@@ -9,14 +9,6 @@ import { unlessThrown } from "../../contract/errors";
 
 export type JoinTokenRole = "controller" | "worker";
 
-export interface JoinToken {
-  /** k0s invalidates a token by this id. The rest of the token is secret. */
-  id: string;
-  role: JoinTokenRole;
-  /** The URL at which the new node reaches the cluster. */
-  server: string;
-}
-
 const USERS: Readonly<Record<JoinTokenRole, string>> = {
   controller: "controller-bootstrap",
   worker: "kubelet-bootstrap",
@@ -52,18 +44,18 @@ export function dummyJoinToken(role: JoinTokenRole): string {
   return gzipSync(kubeconfig).toString("base64");
 }
 
-/** Parses the output of `k0s token create`. Undefined if it is not a join token. */
-export function parseJoinToken(text: string): JoinToken | undefined {
+/** The role in the output of `k0s token create`. Undefined if that is not a join token. */
+export function parseJoinTokenRole(text: string): JoinTokenRole | undefined {
   const kubeconfig = decode(text.trim());
   if (kubeconfig === undefined) return undefined;
   const valueOf = (key: string, pattern: string) =>
     new RegExp(`^ *${key}: *"?(${pattern})"?$`, "m").exec(kubeconfig)?.[1];
-  const id = valueOf("token", "[a-z0-9]{6}\\.[a-z0-9]{16}")?.split(".")[0];
+  const token = valueOf("token", "[a-z0-9]{6}\\.[a-z0-9]{16}");
   const server = valueOf("server", 'https://[^\\s"]+');
   const user = valueOf("user", "[a-z-]+");
   const role = user === USERS.controller ? "controller" : "worker";
-  if (id === undefined || server === undefined || user !== USERS[role]) return undefined;
-  return { id, role, server };
+  if (token === undefined || server === undefined || user !== USERS[role]) return undefined;
+  return role;
 }
 
 function decode(text: string): string | undefined {

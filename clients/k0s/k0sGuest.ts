@@ -12,7 +12,7 @@ import type { Parameters } from "../ssh/script";
 import type { KubeletRegistration } from "./registration";
 import { makeOwnershipRecord } from "../../base/ownership";
 import { DAY_MS } from "../../base/wait";
-import { dummyJoinToken, parseJoinToken } from "./joinToken";
+import { dummyJoinToken, parseJoinTokenRole } from "./joinToken";
 import type { JoinTokenRole } from "./joinToken";
 import type { KubeCert } from "../kube/connection";
 import { splitScriptRows } from "../host/rows";
@@ -154,7 +154,7 @@ export class K0sGuest {
     const parameters = { role, member, expiry: TOKEN_EXPIRY };
     const lines = await this.host.ask(call, "k0s-token", parameters);
     const [, token = ""] = lines[0]?.split("\t") ?? [];
-    if (parseJoinToken(token)?.role === role) return token.trim();
+    if (parseJoinTokenRole(token) === role) return token.trim();
     throw new ProviderError(
       "operation",
       `${this.name}: k0s created no valid join token for a ${role}`,

@@ -10,7 +10,7 @@ import type { PlacedClaim } from "../../clients/backups/placement";
 import {
   claimPathInSnapshot,
   groupByClaim,
-  readClaimRecords,
+  listClaimSnapshots,
   readSnapshotTags,
 } from "../../clients/backups/receipts";
 import type { ListedSnapshot } from "../../clients/backups/receipts";
@@ -80,7 +80,7 @@ async function backUpClaim(worker: Worker, target: ClaimToBackUp): Promise<Claim
     Object.assign(outcome, { result: "failed", fault: "error", cause });
   };
   let read: Captured["kind"] | undefined;
-  const { snapshots } = readClaimRecords(target.listed, metadata.name);
+  const snapshots = listClaimSnapshots(target.listed, metadata.name);
   if (findLaterLine(target.claim, snapshots, Date.now()) !== undefined) {
     outcome.fault = "stale";
   } else {

@@ -30,8 +30,6 @@ export function podVerdict(pod: Pod, { localStorage, unmanagedPods }: DrainRules
   return "evict";
 }
 
-export const isLeft = (pod: Pod, rules: DrainRules): boolean => podVerdict(pod, rules) === "leave";
-
 /** Whether a budget forbids the eviction now. Budgets count only pods that are ready. */
 export function isEvictionBlocked(pod: Pod, budgets: readonly DisruptionBudget[]): boolean {
   return pod.isReady && budgetsOf(pod, budgets).some(({ allowed }) => allowed === 0);

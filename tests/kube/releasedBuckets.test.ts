@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { groupByClaim, readClaimRecords } from "../../clients/backups/receipts";
+import { groupByClaim, listClaimSnapshots } from "../../clients/backups/receipts";
 import { Restic } from "../../clients/backups/restic";
 import { chooseClaimSnapshotsToForget } from "../../clients/backups/retention";
 import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../contract/backups";
@@ -35,7 +35,7 @@ describe.each(releasesWith(REPOSITORIES))("the bucket of %s", (commit, recording
     const claims = groupByClaim(await restic.listSnapshots());
     expect([...claims.keys()]).toEqual(expect.arrayContaining(["hello/visits", "shop/orders"]));
     const read = async (claim: string, file: string) => {
-      const { snapshots } = readClaimRecords(claims.get(`shop/${claim}`) ?? [], claim);
+      const snapshots = listClaimSnapshots(claims.get(`shop/${claim}`) ?? [], claim);
       expect(snapshots.map(({ receipt }) => receipt?.result)).toEqual(["complete", "complete"]);
       const texts: string[] = [];
       for (const { id } of snapshots) {

@@ -257,7 +257,6 @@ describe("the probe", () => {
     expect(facts).toMatchObject({
       machineId: MACHINE,
       system: "/nix/store/a",
-      hostname: readFileSync("/proc/sys/kernel/hostname", "utf8").trim(),
       bootId: readFileSync("/proc/sys/kernel/random/boot_id", "utf8").trim(),
       readAtSeconds: 7,
     });

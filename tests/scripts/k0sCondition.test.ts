@@ -4,7 +4,7 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { dummyJoinToken, parseJoinToken } from "../../clients/k0s/joinToken";
+import { dummyJoinToken, parseJoinTokenRole } from "../../clients/k0s/joinToken";
 import type { JoinTokenRole } from "../../clients/k0s/joinToken";
 import { assembleScript } from "../../clients/ssh/script";
 import { CA, EXPIRED } from "./fakeK0s";
@@ -261,24 +261,19 @@ test("no secret is said, written or in an argument", () => {
 
 describe("a token as the provider reads it", () => {
   test("a real one, with or without a line end", () => {
-    const token = { id: "abc123", role: "worker", server: "https://h:1" };
-    expect(parseJoinToken(realToken("worker"))).toEqual(token);
-    expect(parseJoinToken(`${realToken("worker")}\n`)).toEqual(token);
-    expect(parseJoinToken(realToken("controller"))?.role).toBe("controller");
+    expect(parseJoinTokenRole(realToken("worker"))).toBe("worker");
+    expect(parseJoinTokenRole(`${realToken("worker")}\n`)).toBe("worker");
+    expect(parseJoinTokenRole(realToken("controller"))).toBe("controller");
   });
 
   test.each(["controller", "worker"] as const)("the dummy of a %s parses", (role) => {
-    expect(parseJoinToken(dummyJoinToken(role))).toEqual({
-      id: "000000",
-      role,
-      server: "https://127.0.0.1:1",
-    });
+    expect(parseJoinTokenRole(dummyJoinToken(role))).toBe(role);
   });
 
   test("anything else is none", () => {
     const bomb = gzipSync(Buffer.alloc(1024 * 1024, "a")).toString("base64");
     for (const text of ["", "x", "no token", bomb, realToken("worker", "none")]) {
-      expect(parseJoinToken(text)).toBeUndefined();
+      expect(parseJoinTokenRole(text)).toBeUndefined();
     }
   });
 });

@@ -101,7 +101,6 @@ describe("the facts", () => {
       unit: "inactive",
       hasData: false,
       token: "none",
-      mark: undefined,
       stopped: undefined,
       isRestored: false,
       record: undefined,

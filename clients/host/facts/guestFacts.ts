@@ -8,7 +8,6 @@ import type { K0sFacts } from "./k0sFacts";
 
 export interface GuestFacts extends ProbeTimestamp {
   machineId: string;
-  hostname: string;
   clockSeconds: number;
   /** When the provider received the answer, in seconds since the epoch by its own clock. */
   readAtSeconds: number;
@@ -22,7 +21,6 @@ export interface GuestFacts extends ProbeTimestamp {
 
 const FIELDS: Readonly<Record<string, RegExp>> = {
   "machine-id": /^[0-9a-f]{32}$/,
-  hostname: /^/,
   clock: /^\d{1,15}$/,
   taken: /^\d{1,15}$/,
   "boot-id": /^[0-9a-f-]{0,36}$/,
@@ -52,7 +50,6 @@ export function parseGuestFacts(name: string, lines: string[], readAtSeconds: nu
     bootId: field("boot-id"),
     takenAt: Number(field("taken")),
     machineId: field("machine-id"),
-    hostname: field("hostname"),
     clockSeconds: Number(field("clock")),
     readAtSeconds,
     system: field("system"),

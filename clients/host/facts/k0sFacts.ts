@@ -17,8 +17,6 @@ export interface K0sFacts {
   hasData: boolean;
   /** The content of the token file. */
   token: "none" | "dummy" | "real" | "invalid";
-  /** The cluster in a founding mark that is still unused. */
-  mark: string | undefined;
   /** Why the provider stopped k0s. It does not start while this is set. */
   stopped: string | undefined;
   /** The version of k0s that the provider stopped: `v1.36.3+k0s.2`. */
@@ -121,7 +119,6 @@ export function parseK0sFacts(lines: readonly (readonly string[])[]): K0sFacts |
     unit: field("unit") ?? "unknown",
     hasData,
     token: tokenKind(field("token")),
-    mark: field("mark"),
     stopped: field("stopped"),
     stoppedVersion: field("stopped-version"),
     isRestored: field("restored") === "yes",

@@ -9,7 +9,7 @@ import type { ClaimHistory } from "../../../clients/backups/history";
 import {
   groupByClaim,
   isSnapshotIncomplete,
-  readClaimRecords,
+  listClaimSnapshots,
 } from "../../../clients/backups/receipts";
 import type { ClaimSnapshot } from "../../../clients/backups/receipts";
 import { getPersistentVolume, getPvc, pvcTitle } from "../../../clients/kube/volumes";
@@ -37,7 +37,7 @@ async function readBucket(work: ClaimWork): Promise<BucketBackups> {
   const groups = groupByClaim(await listBucketSnapshots(work.agents));
   return [...groups.keys()].sort().flatMap((title) => {
     const [namespace = "", name = ""] = title.split("/");
-    const { snapshots } = readClaimRecords(groups.get(title) ?? [], name);
+    const snapshots = listClaimSnapshots(groups.get(title) ?? [], name);
     return snapshots.length === 0 ? [] : { name: { namespace, name }, snapshots };
   });
 }

@@ -3,7 +3,7 @@ import { createWriteStream, existsSync, writeFileSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
-import { groupByClaim, readClaimRecords } from "../../../clients/backups/receipts";
+import { groupByClaim, listClaimSnapshots } from "../../../clients/backups/receipts";
 import type { ClaimSnapshot, StoredSnapshot } from "../../../clients/backups/receipts";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { parseVmMarks } from "../../../contract/vmMarks";
@@ -204,7 +204,7 @@ export async function listClaimBackups(search: BackupSearch): Promise<ClaimBacku
 export function sortByClaim(all: readonly StoredSnapshot[]): Map<string, ClaimSnapshot[]> {
   const found = new Map<string, ClaimSnapshot[]>();
   for (const [claim, listed] of groupByClaim(all)) {
-    const { snapshots } = readClaimRecords(listed, basename(claim));
+    const snapshots = listClaimSnapshots(listed, basename(claim));
     if (snapshots.length > 0) found.set(claim, snapshots);
   }
   return found;

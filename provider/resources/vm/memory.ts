@@ -1,6 +1,6 @@
 /** The memory target in `MicroVm`. Pure. scripts/machines/memory.sh applies it. */
 import type { State, Inputs } from "../../../contract/resources/microVm";
-import { changeKind, remedyForChange } from "../../../contract/changes/kinds";
+import { remedyForChange } from "../../../contract/changes/kinds";
 import { ProviderError } from "../../../base/errors";
 import type { VmFact } from "../../../clients/host/facts/hostFacts";
 
@@ -24,7 +24,6 @@ export function refuseMemoryTarget(
   vm: VmFact | undefined,
 ): void {
   if (target === undefined || takesTarget(vm)) return;
-  if (changeKind("memoryTarget").otherwise !== "refused") return;
   throw new ProviderError(
     "operation",
     `${host}: the memory target of ${name} cannot be applied: ` +

@@ -33,7 +33,6 @@ find_ca() {
 probe_k0s_files() {
   fact k0s data "$(yes_if has_k0s_data)"
   fact k0s token "$(token_kind)"
-  if first_line "$K0S_MARK"; then fact k0s mark "$first"; fi
   if is_restored; then fact k0s restored yes; fi
   if first_line "$k0s_own/stopped"; then fact k0s stopped "$first"; fi
   if first_line "$k0s_own/version"; then fact k0s stopped-version "$first"; fi

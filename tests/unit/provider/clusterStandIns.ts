@@ -26,7 +26,6 @@ export const EMPTY: K0sFacts = {
   unit: "inactive",
   hasData: false,
   token: "none",
-  mark: undefined,
   stopped: undefined,
   stoppedVersion: undefined,
   isRestored: false,

@@ -4,7 +4,7 @@ import {
   divideClaimHistory,
   findUnrestoredSnapshot,
 } from "../../../../clients/backups/history";
-import { readClaimRecords } from "../../../../clients/backups/receipts";
+import { listClaimSnapshots } from "../../../../clients/backups/receipts";
 import type { ClaimSnapshot } from "../../../../clients/backups/receipts";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../contract/claimBackups";
@@ -87,7 +87,5 @@ test("after two losses, the backup at risk is the one before the first", () => {
 test("a backup counts for neither of two volumes that have a receipt of its second", () => {
   const receipts = ["a", "b"].map((name) => `/receipt?claim=db&volume=pvc-${name}&result=complete`);
   const listed = ["/data/db", ...receipts].map((path) => ({ ...bare(1), paths: [path] }));
-  expect(readClaimRecords(listed, "db").snapshots).toMatchObject([
-    { receipt: { volume: "one of two" } },
-  ]);
+  expect(listClaimSnapshots(listed, "db")).toMatchObject([{ receipt: { volume: "one of two" } }]);
 });

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { DAY_MS } from "../../../../base/wait";
 import { chooseClaimSnapshot, divideClaimHistory } from "../../../../clients/backups/history";
 import { judgeClaimBackups } from "../../../../clients/backups/judge";
-import { listBackupAttempts, readClaimRecords } from "../../../../clients/backups/receipts";
+import { listBackupAttempts, listClaimSnapshots } from "../../../../clients/backups/receipts";
 import type { StoredSnapshot } from "../../../../clients/backups/receipts";
 import {
   chooseClaimSnapshotsToForget,
@@ -160,10 +160,7 @@ test("a pruning changes no verdict, and leaves whole attempts", async () => {
     const left = prune(snapshots, history.keep, day, volumeName(history.judging));
     const objects = await parseClaimsAndVolumes(lists);
     const verdicts = (listed: StoredSnapshot[]) => {
-      const divided = divideClaimHistory(
-        readClaimRecords(listed, "data").snapshots,
-        objects.volumes[0],
-      );
+      const divided = divideClaimHistory(listClaimSnapshots(listed, "data"), objects.volumes[0]);
       const choice = chooseClaimSnapshot(divided, true);
       const facts = { ...objects, settings: SETTINGS, snapshots: listed };
       return [judgeClaimBackups(facts, at(day)), "snapshot" in choice && choice.snapshot.id];

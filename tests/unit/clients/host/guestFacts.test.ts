@@ -20,7 +20,6 @@ test("all facts", () => {
     takenAt: 12345,
     bootId: "01234567-89ab-cdef-0123-456789abcdef",
     machineId: "a".repeat(32),
-    hostname: "kw1",
     clockSeconds: 1_700_000_000,
     readAtSeconds: 1_700_000_001,
     system: SYSTEM,
@@ -29,10 +28,10 @@ test("all facts", () => {
 });
 
 test("a newer probe's other facts are ignored", () => {
-  expect(parseGuestFacts("kw1", ["k1s\tcontroller", ...LINES], 0).hostname).toBe("kw1");
+  expect(parseGuestFacts("kw1", ["k1s\tcontroller", ...LINES], 0).k0s).toBeUndefined();
 });
 
-test.each(["taken", "boot-id", "machine-id", "hostname", "clock", "system", "probed"])(
+test.each(["taken", "boot-id", "machine-id", "clock", "system", "probed"])(
   "an answer without %s is an error that names it",
   (kind) => {
     expect(() => parseGuestFacts("kw1", without(kind), 0)).toThrow(
