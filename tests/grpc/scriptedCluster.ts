@@ -6,7 +6,6 @@ import { X509Certificate } from "node:crypto";
 import { z } from "zod";
 import { ADMIN_ACCOUNT, ADMIN_GRANT } from "../../clients/k0s/adminAccount";
 import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
-import { assembleScript } from "../../clients/ssh/script";
 import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
 import { SecretValue } from "../../base/wire";
 import type { WireMap } from "../../base/wire";
@@ -18,7 +17,7 @@ import type { System } from "../k0s/machines";
 import { accountToken, statusOf } from "../k0s/objects";
 import { storePath } from "./inputs";
 import { urn } from "./providerProcess";
-import { MACHINE_ID, startScriptedHost } from "./scriptedHost";
+import { MACHINE_ID, hasScript, startScriptedHost } from "./scriptedHost";
 import type { Exec, ScriptedHost } from "./scriptedHost";
 
 export const ADDRESSES = { kc1: "198.18.0.21", kc2: "198.18.0.22", kw1: "198.18.0.31" };
@@ -170,7 +169,7 @@ export class ScriptedCluster {
 
   private serve(name: string, exec: Exec): void {
     const parameters = parametersIn(exec.stdin);
-    const question = QUESTIONS.find((one) => exec.stdin.includes(assembleScript(one)));
+    const question = QUESTIONS.find((one) => hasScript(exec, one));
     const { doing = question ?? "probe", update = "", server = "" } = parameters;
     const event = {
       "microvm-apply": update,

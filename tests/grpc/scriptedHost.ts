@@ -7,7 +7,7 @@ import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Server, utils } from "ssh2";
 import type { Connection, ServerChannel, Session } from "ssh2";
-import { assembleScript } from "../../clients/ssh/script";
+import { assembleScript, encodeScriptStdin } from "../../clients/ssh/script";
 
 /** What the host does at a step: it continues, never answers, or drops the connection. */
 export type Step = "go" | "hold" | "drop";
@@ -192,6 +192,12 @@ function serve(host: ScriptedHost, connection: Connection): void {
   });
 }
 
+/** Whether the provider has sent this script. It leaves out the comments. */
+export function hasScript({ stdin }: Exec, name: string): boolean {
+  const sent = encodeScriptStdin(assembleScript(name), {});
+  return stdin.includes(sent.replace(/^\d+\n/, "").trimEnd());
+}
+
 function serveExec(host: ScriptedHost, connection: Connection, session: Session): void {
   session.on("exec", (accept) => {
     const channel = accept();
@@ -200,13 +206,13 @@ function serveExec(host: ScriptedHost, connection: Connection, session: Session)
     channel.on("data", (chunk: Buffer) => chunks.push(chunk));
     channel.on("end", () => {
       const exec = execOf(connection, channel, Buffer.concat(chunks).toString());
-      if (exec.stdin.includes(assembleScript("cluster-lock"))) {
+      if (hasScript(exec, "cluster-lock")) {
         const lock = host.lockHolder === undefined ? "taken\tboot" : `held\t60\t${host.lockHolder}`;
         exec.answer([lock, `${exec.nonce} done`], 0);
         return;
       }
       if (exec.operation !== undefined) host.operations.push(exec.operation);
-      else if (exec.stdin.includes(assembleScript("obstacles"))) host.counts.obstacles += 1;
+      else if (hasScript(exec, "obstacles")) host.counts.obstacles += 1;
       else host.counts.probes += 1;
       host.onExec(exec);
     });

@@ -1,9 +1,8 @@
 /** A VM on a host: the guest is a host of its own, and each operation ends as the test wants. */
-import { assembleScript } from "../../clients/ssh/script";
 import type { WireMap } from "../../base/wire";
 import { storePath, vm } from "./inputs";
 import type { Failure } from "./providerProcess";
-import { answerWell, startScriptedHost } from "./scriptedHost";
+import { answerWell, hasScript, startScriptedHost } from "./scriptedHost";
 import type { Exec, ScriptedHost } from "./scriptedHost";
 
 /** How long a start, a switch or a rollback may take. */
@@ -46,7 +45,7 @@ export class ScriptedVm {
 
   /** Answers as the host does. */
   serve(exec: Exec): void {
-    if (exec.stdin.includes(assembleScript("journal-tail"))) {
+    if (hasScript(exec, "journal-tail")) {
       exec.answer([...this.journal, `${exec.nonce} done`], 0);
       return;
     }
