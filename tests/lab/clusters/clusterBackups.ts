@@ -131,9 +131,7 @@ async function cutBackup(cut: Cut): Promise<void> {
 /** The commands of a section of the guide, with our paths. The lab runs the program without npx. */
 function section(title: string): string[][] {
   const text = GUIDE.split(/^#+ /m).find((part) => part.startsWith(`${title}\n`)) ?? "";
-  const ours = text
-    .replaceAll(KEYS, at("/"))
-    .replaceAll(FILE, at(FILE));
+  const ours = text.replaceAll(KEYS, at("/")).replaceAll(FILE, at(FILE));
   const found = commands(ours).map((words) => words.filter((word) => word !== "npx"));
   expect(found.length).toBeGreaterThan(0);
   return found;

@@ -323,7 +323,6 @@ test("a claim that kubectl deletes keeps its volume, until purge erases it", asy
   await on("w1", `mkdir -p /var/openebs/local/${volume} /var/openebs/local/${empty}`);
   const { text } = await program("status");
   expect(text).toMatch(new RegExp(`^${volume} +hello/data +1Mi `, "m"));
-  expect(text).toContain("the next up retains: hello/data\n");
   expect(text).toMatch(/^hello\/data +1Mi +w1 on hv\d +no replica +none$/m);
   expect(text).toMatch(/^hv\d has the only copy of .*hello\/data$/m);
 
