@@ -4,6 +4,7 @@
  */
 import { PassThrough, Writable } from "node:stream";
 import { StringDecoder } from "node:string_decoder";
+import { stripVTControlCharacters } from "node:util";
 import { hasReason } from "../../base/errors";
 import { printable } from "../../base/printable";
 import { ownCommand } from "../../contract/commands";
@@ -55,10 +56,6 @@ export async function logsCommand(
   });
 }
 
-/** Colors, movements and titles (CSI and OSC). `printable` alone would leave their parameters. */
-// eslint-disable-next-line no-control-regex
-const SEQUENCES = /\u001b\[[0-?]*[ -/]*[@-~]|\u001b\][^\u0007\u001b]*(?:\u0007|\u001b\\)/g;
-
 /** Prints whole lines, without control characters. journald limits the length of a line. */
 export class VmConsolePrinter extends Writable {
   isEmpty = true;
@@ -84,6 +81,7 @@ export class VmConsolePrinter extends Writable {
 
   private print(line: string): void {
     this.isEmpty = false;
-    this.terminal.print(printable(line.replace(SEQUENCES, "")).trimEnd());
+    // `printable` alone would leave the parameters of colors, movements and titles.
+    this.terminal.print(printable(stripVTControlCharacters(line)).trimEnd());
   }
 }

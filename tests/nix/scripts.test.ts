@@ -1,6 +1,9 @@
-/** The scripts of units, which nixos/lib/scripts.nix writes without comments. */
+/** Scripts lose their comments: in nixos/lib/scripts.nix, and when the provider sends them. */
 import { spawnSync } from "node:child_process";
-import { assembleScript } from "../../clients/ssh/script";
+import { readFileSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+import { SCRIPTS_DIRECTORY } from "../../clients/scriptDirectory";
+import { assembleScript, encodeScriptStdin } from "../../clients/ssh/script";
 import { withoutComments } from "./modules/storePath";
 
 /** The commands as bash parses them. It runs none of them. */
@@ -23,4 +26,16 @@ test.each([
   "release-bridge",
 ])("%s has the same commands without comments: no string has a line that begins with #", (name) => {
   expect(parsed(withoutComments(assembleScript(name)))).toBe(parsed(assembleScript(name)));
+});
+
+test("each script has the same commands as the provider sends it", () => {
+  const files = readdirSync(SCRIPTS_DIRECTORY, { recursive: true, encoding: "utf8" });
+  const texts = files
+    .filter((file) => file.endsWith(".sh"))
+    .map((file) => readFileSync(join(SCRIPTS_DIRECTORY, file), "utf8"));
+  expect(texts.length).toBeGreaterThan(50);
+  for (const text of texts) {
+    const sent = encodeScriptStdin(text, {}).replace(/^\d+\n/, "");
+    expect(parsed(`:\n${sent}`)).toBe(parsed(`:\n${text}`));
+  }
 });

@@ -111,7 +111,7 @@ test("a console cannot control the terminal, however its bytes arrive", async ()
   const output = new VmConsolePrinter({ print: (line) => void lines.push(line) });
   for (const byte of Buffer.from(text)) output.write(Buffer.of(byte));
   await finished(output.end());
-  expect(lines).toEqual(["[ OK ] ü", "a 2J b", " [31"]);
+  expect(lines).toEqual(["[ OK ] ü", "a b", ""]);
 });
 
 test("help lists the commands in the order of use, with examples that parse", async () => {
