@@ -30,7 +30,7 @@ export const starts = (): Promise<string[][]> => Promise.all(MEMBERS.map(startsO
 /** Leaves nothing of the stack: neither in its state, nor on the host, nor in the cluster. */
 async function forget(): Promise<void> {
   for (const [name, { urn }] of [...(await state())].reverse()) {
-    if (!/^(K0sNode|K0sCluster|MicroVm|Volume|NixClosure) /.test(name)) continue;
+    if (!/^(VolumeRetention|K0sNode|K0sCluster|MicroVm|Volume|NixClosure) /.test(name)) continue;
     await ok(pulumi("state", "delete", urn, "--yes", "--force", STACK));
   }
   await kubectl("c1", "delete configmap pulumi-microvm -n kube-system");
