@@ -38,7 +38,7 @@ export const isController = (role: K0sRole | undefined): boolean =>
 export const isWorker = (role: K0sRole | undefined): boolean =>
   role === "worker" || role === "controller+worker";
 
-export interface Taint {
+export interface KubeTaint {
   key: string;
   /** May be empty. */
   value: string;
@@ -46,7 +46,7 @@ export interface Taint {
 }
 
 /** Formats a taint as kubectl does: `key=value:Effect`, or `key:Effect`. */
-export function formatTaint({ key, value, effect }: Taint): string {
+export function formatTaint({ key, value, effect }: KubeTaint): string {
   return value === "" ? `${key}:${effect}` : `${key}=${value}:${effect}`;
 }
 
@@ -57,7 +57,7 @@ export interface Toleration {
   effect: string;
 }
 
-export function toleratesTaint({ key, value, effect }: Toleration, taint: Taint): boolean {
+export function toleratesTaint({ key, value, effect }: Toleration, taint: KubeTaint): boolean {
   return (
     ["", taint.key].includes(key) &&
     [undefined, taint.value].includes(value) &&

@@ -1,11 +1,11 @@
 /** The fields of Kubernetes' objects that the provider reads. Pure. */
 import { z } from "zod";
-import type { Taint, Toleration } from "../../contract/names";
+import type { KubeTaint, Toleration } from "../../contract/names";
 import { printable } from "../../base/printable";
 
 export type KubeLabels = Readonly<Record<string, string>>;
 
-export interface NodeTaint extends Taint {
+export interface NodeTaint extends KubeTaint {
   /** Only taints that Kubernetes itself sets have this field. A patch must keep it. */
   timeAdded?: string;
 }

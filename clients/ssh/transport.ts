@@ -83,7 +83,7 @@ export class SshTransport {
   }
 
   private async connect(wait: Wait): Promise<Client> {
-    if (this.closed) throw cancelledError(this.name);
+    this.refuseIfClosed();
     const client = await this.open(wait);
     this.client = client;
     void client.closed.then(() => {
@@ -91,6 +91,11 @@ export class SshTransport {
     });
     if (this.closed || wait.signal.aborted) client.end();
     return client;
+  }
+
+  /** Work that nobody awaits any more must not log in again. */
+  private refuseIfClosed(): void {
+    if (this.closed) throw cancelledError(this.name);
   }
 
   /** Closes the connection, which may be dead. The next use opens a new one. */

@@ -30,5 +30,6 @@ export const COPIES_SITE_KEYS = {
 
 export const copiesSchema = section(COPIES_SITE_KEYS, "count", "addressStep").describe(
   "Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on: " +
-    "[temporary clusters](ci-and-state.md#temporary-clusters). Default: the site has one permanent stack.",
+    "[temporary clusters](ci-and-state.md#temporary-clusters). " +
+    "Default: the site has one permanent stack.",
 );

@@ -20,7 +20,7 @@ import type { JsonFlag, Terminal } from "../../terminal/terminal";
 import { moveFileAside, tempPathBeside } from "../../terminal/userFile";
 import type { VerifiedBackup } from "./archive";
 import { chooseBackup } from "./choice";
-import type { ChosenBackup } from "./choice";
+import type { ChosenClusterBackup } from "./choice";
 
 /** How a backup begins. A fetch may replace an earlier one. */
 const AGE_HEADER = "age-encryption.org/v1\n";
@@ -121,7 +121,7 @@ function openPrivately(file: string): number {
 /** Checks that a cluster can be restored from the backup. */
 export async function backupVerifyCommand(
   terminal: Terminal,
-  { title, verify }: ChosenBackup,
+  { title, verify }: ChosenClusterBackup,
   { json }: JsonFlag,
 ): Promise<ExitCode> {
   try {

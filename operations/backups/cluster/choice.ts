@@ -26,7 +26,7 @@ export interface BackupChoice {
   findStack: () => Promise<StackFlags>;
 }
 
-export interface ChosenBackup {
+export interface ChosenClusterBackup {
   file: string;
   /** The file as the user has named it, or the name of a downloaded backup. */
   title: string;
@@ -38,7 +38,7 @@ export interface ChosenBackup {
 export async function withChosenBackup<T>(
   terminal: Terminal,
   { backup, identity, command, findStack }: BackupChoice,
-  work: (chosen: ChosenBackup) => Promise<T>,
+  work: (chosen: ChosenClusterBackup) => Promise<T>,
 ): Promise<T> {
   const isFile = backup !== undefined && (existsSync(backup) || !isBackupName(backup));
   const open = (file: string, title: string, usualKeys: readonly string[] = []): Promise<T> => {

@@ -17,7 +17,7 @@ import type { Terminal } from "../../terminal/terminal";
 import { backupChangedError, openBackup } from "./archive";
 import type { VerifiedBackup } from "./archive";
 import { describeBackup, backupTime } from "./backup";
-import type { ChosenBackup } from "./choice";
+import type { ChosenClusterBackup } from "./choice";
 
 export interface RestoreFlags extends StackFlags {
   /** Do not ask. */
@@ -28,7 +28,7 @@ export interface RestoreFlags extends StackFlags {
 
 export async function restoreCommand(
   terminal: Terminal,
-  { file, title, verify }: ChosenBackup,
+  { file, title, verify }: ChosenClusterBackup,
   flags: RestoreFlags,
 ): Promise<ExitCode> {
   // Reads the whole backup before anything changes.

@@ -60,7 +60,8 @@ export async function observeCluster(
   const losses = recorded === undefined ? [] : dataLossWarnings(before ?? wanted, own);
   const disks = [...fullDiskWarnings(wanted, own, suspects), ...unreadDiskWarnings(own, suspects)];
   const silent = recorded === undefined ? [] : await silentControllerWarnings(context, own);
-  for (const text of [...losses, ...disks, ...silent, ...clusterWarnings(wanted, own, before)]) {
+  const unread = isRefresh && silent.length === 0 ? await identityWarnings(context, own) : silent;
+  for (const text of [...losses, ...disks, ...unread, ...clusterWarnings(wanted, own, before)]) {
     warnOfFault(context, text);
   }
   const state = k0sClusterState(context, wanted, view, recorded);
@@ -88,6 +89,18 @@ async function silentControllerWarnings(context: Context, view: ClusterView): Pr
       `${whyApiIsDown(seen) ?? ""}\n` +
       `  If that lasts, restart it: ${ownCommand(`restart ${seen.name}`)}`,
   );
+}
+
+/** Warns if the API has answered only the kubeconfig's token. Each change needs the identity. */
+async function identityWarnings(context: Context, view: ClusterView): Promise<string[]> {
+  if (view.workers === undefined) return [];
+  const call = within(context, ANSWER_SECONDS);
+  const identity = await takeReading("the identity", context.pool.cluster().identity(call));
+  if (identity.isRead) return [];
+  return [
+    `The provider's identity was not read: ${identity.reason}\n` +
+      `  Each change of the cluster needs it. To renew it, run: ${ownCommand("up")}`,
+  ];
 }
 
 async function viewOf(

@@ -251,7 +251,7 @@ describe("what happens in a year", () => {
     await on("c1", `rm ${PKI}/pulumi-microvm.*; k0s kubeconfig create pulumi-microvm ${groups}`);
     const expired = `! openssl x509 -noout -checkend 0 -in ${PKI}/pulumi-microvm.crt`;
     await until("the identity to expire", 30, () => on("c1", expired));
-    expect(await ok(pulumi("preview", "--diff", STACK))).toContain('kubeconfigStatus: "lost"');
+    expect((await pulumi("preview", STACK)).text).toContain("its identity has expired");
     await up();
     await on(
       "c1",

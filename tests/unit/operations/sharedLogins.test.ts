@@ -100,10 +100,10 @@ describe("beside the preview", () => {
       await beginLoginsForPush({ directory, stack: "production" }, state);
       await phase();
     });
-    return read.mock.contexts.map(({ name }) => name);
+    return read.mock.contexts.map(({ name }: { name: string }) => name);
   }
 
-  test("a new commit begins the logins, and their failure is left to the later phases", async () => {
+  test("a new commit begins the logins, and later phases report their failure", async () => {
     expect(await listEarlyLogins("0".repeat(40))).toEqual(["hv1"]);
     expect(close).toHaveBeenCalledTimes(2);
   });

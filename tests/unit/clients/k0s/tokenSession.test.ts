@@ -49,7 +49,7 @@ const bind = (token: string, ca = identity.ca) =>
 const read = () => access.objects(contextOf("urn")).get(PATH);
 const readers = () => server.requests.filter(({ path }) => path === PATH).map(({ user }) => user);
 
-test("reads with the token while the login lasts, also if a read began before it was known", async () => {
+test("reads with the token while the login lasts, also those that began before", async () => {
   const early = read();
   bind("valid");
   await Promise.all([early, read()]);
@@ -104,5 +104,5 @@ test("closing ends the login that the token has made needless", async () => {
   bind("valid");
   await read();
   access.close();
-  expect(readIdentity.mock.calls.map(([call]) => call.signal.aborted)).toEqual([true]);
+  expect(readIdentity.mock.calls).toMatchObject([[{ signal: { aborted: true } }]]);
 });
