@@ -71,7 +71,7 @@ export async function commitNewValue(): Promise<string> {
   return value;
 }
 
-/** Gives the app a new pod that is never scheduled, so that an `up` waits for it in vain. */
+/** Gives the app a new pod that is never scheduled, so that the wait of an `up` times out. */
 export async function commitBrokenApp(): Promise<void> {
   const text = readFileSync(MANIFEST, "utf8");
   const scheduler = "      schedulerName: absent\n";
