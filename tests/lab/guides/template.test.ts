@@ -65,7 +65,7 @@ soakTest(
     expect(files).toEqual(expected);
     expect(Object.keys(files)).toEqual(expect.arrayContaining([SCRIPT, ".gitignore", "flake.nix"]));
     expect(project).toMatch(/^name: another-site$/m);
-    expect(project).toMatch(/^requiredPulumiVersion: .*3\.256\.0/m);
+    expect(project).toMatch(/^requiredPulumiVersion: .*3\.259\.0/m);
     expect(ours).toMatch(/^name: my-site$/m);
   },
 );
