@@ -267,7 +267,8 @@ describe("a copy of one VM", () => {
 
   soakTest("releases its locks if the job is cancelled", async () => {
     const running = start(["exec", ...project.copy("up", "a")]);
-    await running.printed(/step 1 of \d+: /);
+    // The preview prints steps too.
+    await running.printed(/(?<!plan: )step 1 of \d+: /);
     send(-running.pid, "SIGINT");
     await running.ended;
     expect(await stackNames()).toEqual(["dev", "dev-1", "dev-3"]);
