@@ -42,11 +42,18 @@ export async function openRepository(
   end = "",
 ): Promise<OpenRepository | undefined> {
   const access = await readBucketAccess(site);
-  if (access === undefined) return undefined;
+  return access && openRepositoryAt(access, site, end);
+}
+
+export async function openRepositoryAt(
+  access: BucketAccess,
+  place: ResticPlace,
+  end: string,
+): Promise<OpenRepository> {
   if (findProgram("restic") === undefined) {
     throw new CliError("restic is not on PATH", EXIT.failed, installRemedy("restic"));
   }
-  const restic = new Restic(access, site).beside(end);
+  const restic = new Restic(access, place).beside(end);
   const found = await restic.probe();
   if (found.state === "open") return { restic, snapshots: await restic.listSnapshots() };
   if (found.state === "missing") return { restic, snapshots: [] };
@@ -54,7 +61,11 @@ export async function openRepository(
   throw new CliError(`${restic.repository} cannot be read: ${found.cause}`, EXIT.failed, remedy);
 }
 
-async function readBucketAccess({ model, flags }: BucketSite): Promise<BucketAccess | undefined> {
+/** Undefined if the site has no bucket. */
+export async function readBucketAccess({
+  model,
+  flags,
+}: Pick<BucketSite, "model" | "flags">): Promise<BucketAccess | undefined> {
   // A temporary cluster is made anew, and never recovered.
   if (model.copies !== undefined) return undefined;
   if (hasBucketOnlyInTree(model))

@@ -2,21 +2,30 @@
 import { createWriteStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { knownRows, takeReading } from "../../../base/reading";
+import type { BucketAccess } from "../../../clients/backups/restic";
+import { BUCKET_IN_TREE, CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
-import { isBackupName, listBackups } from "../../../observation/backups";
+import { compareByName, isBackupName, listBackups } from "../../../observation/backups";
 import type { BackupListing, ClusterBackup } from "../../../observation/backups";
 import { fetchBackup } from "../../../provider/backup/backups";
+import type { Context } from "../../../provider/lifecycle/resource";
 import { stackSecrets } from "../../pulumi/config";
 import { withStackCluster } from "../../stack/cluster";
+import { readSiteQuietly } from "../../stack/site";
+import { readStackState } from "../../stack/state";
+import type { StackState } from "../../stack/state";
 import { CliError, EXIT } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
-import { findBackupIdentities, verifyWithAnyKey } from "./search";
+import { openRepositoryAt, readBucketAccess } from "./bucket";
+import { findBackupIdentities, listBackupsInBucket, verifyWithAnyKey } from "./search";
+import type { ClusterBackupSource } from "./search";
 
 export interface BackupChoice {
-  /** A file, or a name of `backup list`. Default: the newest. */
+  /** A file, or the name of a backup on a host or in the bucket. Default: the newest. */
   backup: string | undefined;
   /** The file with the key. Default: the keys of the stack and of this machine. */
   identity: string | undefined;
@@ -52,26 +61,89 @@ export async function withChosenBackup<T>(
   if (isFile && identity !== undefined) return open(backup, backup);
   const flags = await findStack();
   return withPrivateDirectory(async (scratch) => {
-    const keys =
-      identity === undefined ? findBackupIdentities(scratch, await stackSecrets(flags)) : [];
-    if (isFile) return open(backup, backup, keys);
-    const name = await withStackCluster(terminal, flags, async ({ context }) => {
-      const found = chooseBackup(await listBackups(context.pool, context), backup, command);
-      await fetchBackup(context.pool, context, found, createWriteStream(join(scratch, found.name)));
-      return found.name;
+    const secrets = identity === undefined ? await stackSecrets(flags) : new Map<string, string>();
+    const keysOf = ({ config }: StackState): string[] =>
+      findBackupIdentities(scratch, secrets, config.identityFiles);
+    if (isFile) return open(backup, backup, keysOf(await readStackState(terminal, flags)));
+    const { name, keys } = await withStackCluster(terminal, flags, async ({ context, state }) => {
+      const listBucket = async (): Promise<Download[]> => {
+        const access = await findBucket(terminal, flags, state);
+        if (access === undefined) return [];
+        const place = { scratch, signal: context.signal };
+        return listBackupsInBucket(await openRepositoryAt(access, place, CLUSTER_REPOSITORY_END));
+      };
+      const found = await findDownload(context, listBucket, backup, command);
+      await found.fetch(join(scratch, found.name));
+      return { name: found.name, keys: keysOf(state) };
     });
     return open(join(scratch, name), name, keys);
   });
 }
 
-/** Without a name, throws if a hypervisor that was not read may have a newer backup. */
+/** Prefers the state, because a program may build its site without a file. */
+async function findBucket(
+  terminal: Terminal,
+  flags: StackFlags,
+  { config, declared }: StackState,
+): Promise<BucketAccess | undefined> {
+  if (declared === undefined) {
+    return readBucketAccess({ model: await readSiteQuietly(terminal, flags), flags });
+  }
+  const { backupRepository: repository, backupCredentials: credentials = {} } = config;
+  if (repository === "") throw new Error(BUCKET_IN_TREE);
+  return repository === undefined ? undefined : { repository, credentials };
+}
+
+type Download = Pick<ClusterBackupSource, "name" | "fetch">;
+
+/**
+ * The bucket is ahead of the hosts if one of them is lost, but also if a replaced cluster still
+ * writes to it. So the user must name a backup that only the bucket has.
+ */
+async function findDownload(
+  context: Context,
+  listBucket: () => Promise<Download[]>,
+  name: string | undefined,
+  command: string,
+): Promise<Download> {
+  const listing = await listBackups(context.pool, context);
+  if (!listing.backups.some((one) => one.name === name)) {
+    const bucket = await takeReading("the bucket", listBucket());
+    if (!bucket.isRead) listing.unread.set(bucket.part, bucket.reason);
+    const stored = knownRows(bucket).sort(compareByName);
+    const named = stored.find((one) => one.name === name);
+    if (named !== undefined) return named;
+    if (name === undefined) refuseNewerInBucket(stored.at(-1), listing.backups.at(-1), command);
+  }
+  const found = chooseBackup(listing, name, command);
+  const fetch = (file: string): Promise<void> =>
+    fetchBackup(context.pool, context, found, createWriteStream(file));
+  return { name: found.name, fetch };
+}
+
+function refuseNewerInBucket(
+  stored: Download | undefined,
+  onHost: ClusterBackup | undefined,
+  command: string,
+): void {
+  if (stored === undefined || stored.name <= (onHost?.name ?? "")) return;
+  const other =
+    onHost && `\n  For the newest on a host: ${ownCommand(`${command} ${onHost.name}`)}`;
+  throw new CliError(
+    `only the bucket has the newest backup, ${stored.name}`,
+    EXIT.failed,
+    `To take it: ${ownCommand(`${command} ${stored.name}`)}${other ?? ""}`,
+  );
+}
+
+/** Without a name, throws if a place that was not read may have a newer backup. */
 export function chooseBackup(
   { backups, unread }: BackupListing,
   name: string | undefined,
   command: string,
 ): ClusterBackup {
   const found = backups.findLast((one) => name === undefined || one.name === name);
-  const away = unread.size === 0 ? "" : `; not read: ${[...unread.keys()].join(", ")}`;
+  const away = [...unread].map(([place, reason]) => `; not read: ${place}: ${reason}`).join("");
   if (found === undefined) {
     throw new CliError(
       `there is no backup${name === undefined ? "" : ` ${name}`}${away}`,

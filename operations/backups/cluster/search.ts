@@ -81,7 +81,7 @@ export async function findClusterBackups(
   return sources.sort((a, b) => b.name.localeCompare(a.name));
 }
 
-function listBackupsInBucket({ restic, snapshots }: OpenRepository): ClusterBackupSource[] {
+export function listBackupsInBucket({ restic, snapshots }: OpenRepository): ClusterBackupSource[] {
   return snapshots.map(({ id, paths: [path = ""], hostname, tags }) => ({
     name: basename(path),
     identity: hostname,

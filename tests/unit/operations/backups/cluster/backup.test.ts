@@ -10,6 +10,8 @@ import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../../../operations/backups/cluster/archive";
 import { backupTime, backupVerifyCommand } from "../../../../../operations/backups/cluster/backup";
 import { withChosenBackup } from "../../../../../operations/backups/cluster/choice";
+import { openRepositoryAt } from "../../../../../operations/backups/cluster/bucket";
+import { readStackState } from "../../../../../operations/stack/state";
 import { stackSecrets } from "../../../../../operations/pulumi/config";
 import { listBackups } from "../../../../../observation/backups";
 import { fetchBackup } from "../../../../../provider/backup/backups";
@@ -32,6 +34,10 @@ jest.mock("../../../../../provider/commands/restore", () => ({
   restoreCluster: jest.fn(),
 }));
 jest.mock("../../../../../operations/pulumi/config", () => ({ stackSecrets: jest.fn() }));
+jest.mock("../../../../../operations/stack/state", () => ({ readStackState: jest.fn() }));
+jest.mock("../../../../../operations/backups/cluster/bucket", () => ({
+  openRepositoryAt: jest.fn(),
+}));
 jest.mock("../../../../../provider/backup/backups", () => ({ fetchBackup: jest.fn() }));
 jest.mock("../../../../../observation/backups", () => ({
   ...jest.requireActual<object>("../../../../../observation/backups"),
@@ -294,13 +300,15 @@ describe("without a file and a key", () => {
   const environment = { ...process.env };
   const findStack = jest.fn(() => Promise.resolve({ directory, stack: "prod" }));
 
-  function setUp(ageKey: string, unread = new Map<string, string>()): void {
+  function setUp(ageKey: string, unread = new Map<string, string>(), config = {}): void {
     jest.clearAllMocks();
+    const state = { declared: [], config };
+    jest.mocked(readStackState).mockResolvedValue(state);
     const { file } = backup();
     const backups = [OLDER, NEWEST].map((name) => ({ name, bytes: 1, hosts: ["hv1"] }));
     jest.mocked(listBackups).mockResolvedValue({ backups, unread });
     jest.mocked(stackSecrets).mockResolvedValue(new Map([["ageKey", ageKey]]));
-    jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context: {} }));
+    jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context: {}, state }));
     jest
       .mocked(fetchBackup)
       .mockImplementation((_, __, ___, target) => pipeline([readFileSync(file)], target));
@@ -338,6 +346,33 @@ describe("without a file and a key", () => {
     const remedy: unknown = expect.stringContaining(`backup verify ${NEWEST}`);
     await expect(verify()).rejects.toMatchObject({ remedy });
     expect(await verify(NEWEST)).toContain("is whole");
+  });
+
+  test("a backup that only the bucket has is not passed over, and opens by its name", async () => {
+    setUp("KEY", new Map(), { backupRepository: "s3:x" });
+    const stored = "20261221T030000Z.tar.gz.age";
+    const dump = (words: string[]) =>
+      writeFileSync(String(words[2]).replace("--target=", ""), readFileSync(at("backup")));
+    const bucketHas = (name: string) =>
+      jest.mocked(openRepositoryAt).mockResolvedValue({
+        restic: { require: dump },
+        snapshots: [{ id: "1", paths: [`/${name}`] }],
+      });
+    bucketHas(stored);
+    const remedy: unknown = expect.stringMatching(`verify ${stored}\\n.*verify ${NEWEST}`);
+    await expect(verify()).rejects.toMatchObject({ remedy });
+    expect(await verify(stored)).toMatch(RegExp(`^${stored} is whole`));
+    bucketHas(NEWEST);
+    expect(await verify()).toMatch(RegExp(`^${NEWEST} is whole`));
+    jest.mocked(openRepositoryAt).mockRejectedValue(new Error("no route"));
+    await expect(verify()).rejects.toThrow("not read: the bucket: no route");
+    expect(await verify(NEWEST)).toContain("is whole");
+  });
+
+  test("a key in ssh.identityFiles opens a backup", async () => {
+    setUp("OTHER", new Map(), { identityFiles: [at("key")] });
+    expect(await verify()).toContain("is whole");
+    expect(await verify(at("backup"))).toContain("is whole");
   });
 
   test("a backup for another key opens with that key, and a file then needs no stack", async () => {
