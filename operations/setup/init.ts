@@ -2,11 +2,10 @@
  * `pulumi-microvm init`: reads NixOS hosts, and writes the repository of a site that fits them. It
  * changes no host. Every refusal comes before the first file, and a second run resumes.
  */
-import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync, statSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { isSiteModule } from "../../base/project";
-import { encodeLikeOriginal } from "../../base/utfText";
 import { pulumiProjectCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
 import { tryPulumi } from "../pulumi/runner";
@@ -46,6 +45,7 @@ import {
 import { resolveInitRequest } from "./init/request";
 import type { InitFlags, InitArgs } from "./init/request";
 import { setUpProject } from "./init/setUp";
+import { replaceSiteText } from "./init/siteBytes";
 import { describeSiteEntries } from "./init/siteModule";
 import { requireNewStack } from "./init/stack";
 
@@ -168,8 +168,7 @@ async function write(
       "Put the entries above into it, and run the same command again: it resumes.",
     );
   } else if (readFileSync(siteFile).equals(site.bytes)) {
-    const content = encodeLikeOriginal(site.bytes, plan.siteText);
-    writeAtomically(realpathSync(siteFile), content, statSync(siteFile).mode);
+    replaceSiteText(siteFile, plan.siteText);
   } else {
     throw new CliError(`${siteFile} was edited meanwhile`, EXIT.failed, "Run init again.");
   }

@@ -20,7 +20,7 @@ import { removeK8upFromTree } from "./k8up/tree";
 import { describeFilesToCommit, describeWhatToKeep } from "./report";
 import { storeBucketSecrets } from "./secrets";
 import { planBackupSetUp } from "./settings";
-import { writeBackupSiteKeys } from "./siteKeys";
+import { checkBackupSiteKeys, writeBackupSiteKeys } from "./siteKeys";
 
 export interface BackupSetUpFlags extends StackFlags {
   yes?: boolean;
@@ -38,6 +38,7 @@ export async function backupSetUpCommand(
   // The plan shows the warnings about the site.
   const site = readSiteModel({ ...terminal, note: () => undefined }, stackSite);
   const plan = await planBackupSetUp(flags, stackSite, site, address);
+  checkBackupSiteKeys(stackSite.file, plan.keys);
   // A site with copies has no cluster of its own. Each copy gets backups with its next `copy up`.
   const deploys = deploy && site.copies === undefined;
   if (deploys) await provideRepositories(terminal, { ...flags, yes }, plan);

@@ -1,14 +1,22 @@
 /** Writes keys of `cluster.backup` into a site file. The user's comments and form stay. */
-import { readFileSync, statSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { isNode, isSeq, parseDocument, stringify } from "yaml";
 import { isSiteModule, shownPath } from "../../../base/project";
+import { decodeUtfText } from "../../../base/utfText";
 import { ownCommand } from "../../../contract/commands";
 import type { BackupSiteKeys } from "../../../site/model";
 import { CliError, EXIT } from "../../terminal/errors";
-import { writeAtomically } from "../init/repository";
-import { insertYamlEntries } from "../init/siteText";
+import { replaceSiteText, requireEditableSite } from "../init/siteBytes";
+import { editSiteText, insertYamlEntries } from "../init/siteText";
 
 const PATH = ["cluster", "backup"];
+
+/** Runs before anything changes. */
+export function checkBackupSiteKeys(file: string, keys: BackupSiteKeys): void {
+  if (Object.keys(keys).length > 0 && !isSiteModule(file)) {
+    requireEditableSite(file, "backup setup");
+  }
+}
 
 /** A site in TypeScript is a program, so its owner gets the keys to add. */
 export function writeBackupSiteKeys(file: string, keys: BackupSiteKeys): void {
@@ -23,8 +31,8 @@ export function writeBackupSiteKeys(file: string, keys: BackupSiteKeys): void {
       `Then continue with: ${ownCommand("backup setup")}`,
     );
   }
-  const text = Object.entries(keys).reduce(setKey, readFileSync(file, "utf8"));
-  writeAtomically(file, text, statSync(file).mode);
+  const withKeys = (plain: string): string => Object.entries(keys).reduce(setKey, plain);
+  replaceSiteText(file, editSiteText(decodeUtfText(readFileSync(file), true), withKeys));
 }
 
 function setKey(text: string, [name, value]: [string, unknown]): string {

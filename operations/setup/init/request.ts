@@ -3,7 +3,7 @@ import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../../base/programs";
 import { defaultSiteFiles, isSiteModule } from "../../../base/project";
-import { REPLACEMENT_CHAR, decodeUtfText } from "../../../base/utfText";
+import { decodeUtfText } from "../../../base/utfText";
 import { parseCopyStackName } from "../../../contract/copies";
 import { DOCS } from "../../../contract/manual";
 import { MAX_COPIES } from "../../../site/copies/schema";
@@ -15,6 +15,7 @@ import { parseIPv4Range } from "./lan";
 import { readOtherSites } from "./otherSites";
 import type { OtherSiteFile } from "./otherSites";
 import { installedGitPin, packageRoot } from "./pin";
+import { requireEditableSite } from "./siteBytes";
 import { siteModuleAsYaml } from "./siteModule";
 
 /** Where the volumes of apps are: on one worker with OpenEBS, or also replicated by Ceph. */
@@ -200,13 +201,6 @@ function siteIn(file: string, { add, gitops }: InitFlags) {
   const { model } = loadSiteWithWarnings(file);
   const bytes = readFileSync(file);
   if (isSiteModule(file)) return { bytes, text: siteModuleAsYaml(file), model };
-  const text = decodeUtfText(bytes, true);
-  if (text.includes(REPLACEMENT_CHAR) && (add === true || gitops === true)) {
-    const flag = add === true ? "--add" : "--gitops";
-    failUsage(
-      `${file} has characters in another encoding, such as Latin-1, which ${flag} would damage`,
-      "Save it as UTF-8.",
-    );
-  }
-  return { bytes, text, model };
+  if (add === true || gitops === true) requireEditableSite(file, add ? "--add" : "--gitops");
+  return { bytes, text: decodeUtfText(bytes, true), model };
 }

@@ -1,5 +1,5 @@
 /** `backup setup` in a site without backups. The drill runs it with the real steps. */
-import { renameSync, writeFileSync } from "node:fs";
+import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { BACKUP_MAPS_API } from "../../../../../clients/backups/installation";
 import { ageRecipientsOf } from "../../../../../gitops/decryption";
 import { upCommand } from "../../../../../operations/deploy/up";
@@ -92,6 +92,22 @@ test.each([
   const { out } = await setUp(...words);
   expect(out).toContain(says);
   expect(out).not.toContain("hidden");
+});
+
+test("a site in UTF-16 behind a link stays so", async () => {
+  writeFileSync(place("linked.yaml"), `\uFEFF# Büro\n${read(SITE)}`, "utf16le");
+  rmSync(place(SITE));
+  symlinkSync(place("linked.yaml"), place(SITE));
+  await setUp(S3);
+  const text = readFileSync(place("linked.yaml"), "utf16le");
+  expect(text).toMatch(/^\uFEFF# Büro\n/);
+  expect(text).toContain(`bucket: ${S3}\n`);
+});
+
+test("a site in Latin-1 is refused before anything is written", async () => {
+  writeFileSync(place(SITE), `# Büro\n${read(SITE)}`, "latin1");
+  expect((await setUp(S3)).out).toContain("Save it as UTF-8");
+  expect([world.secrets, world.steps]).toEqual([{}, []]);
 });
 
 test("a restic that may report each failure alike is refused", async () => {
