@@ -13,6 +13,11 @@ import { writeAtomically } from "./init/repository";
 const pinPattern = (input: string): RegExp =>
   new RegExp(`(?<=^ *${input} = )builtins\\.\\w+ \\{[^{}]*\\}`, "m");
 
+const KEEPS_OLD_MODULES =
+  "keeps its old pin of pulumi-microvm, because flake.lock has no https address for it.\n" +
+  "  Give that input one in flake.nix, run nix flake lock, and repeat this command. Or set rev " +
+  "in the file by hand.";
+
 export function renewHostsCommand(terminal: Terminal, project: string): ExitCode {
   const modules = (unlessThrown(() => readdirSync(join(project, "hosts"))) ?? [])
     .filter((name) => name.endsWith(".nix"))
@@ -30,18 +35,23 @@ export function renewHostsCommand(terminal: Terminal, project: string): ExitCode
       "Add that input to flake.nix, and run: nix flake lock",
     );
   const ours = lockedFetcher(lock, "pulumi-microvm");
+  // A host has no key for a Git server.
+  const fetchable = ours?.includes('url = "https://') ? ours : undefined;
+  let code: ExitCode = EXIT.done;
   for (const name of modules) {
     const file = join(project, name);
     const before = readFileSync(file, "utf8");
     let text = before.replace(pinPattern("microvm"), () => microvm);
-    // A host has no key for a Git server.
-    if (ours?.includes('url = "https://')) {
-      text = text.replace(pinPattern("pulumi-microvm"), () => ours);
-    }
+    text = text.replace(pinPattern("pulumi-microvm"), (pin) => fetchable ?? pin);
     if (text !== before) writeAtomically(file, text, statSync(file).mode);
+    if (fetchable === undefined && pinPattern("pulumi-microvm").test(text)) {
+      terminal.print(`${printable(name)} ${KEEPS_OLD_MODULES}`);
+      code = EXIT.findings;
+      continue;
+    }
     const unchanged = pinPattern("microvm").test(text) ? "is current" : "does not pin microvm.nix";
     const result = text === before ? unchanged : "is renewed. Commit it, and copy it to its host";
     terminal.print(`${printable(name)} ${result}.`);
   }
-  return EXIT.done;
+  return code;
 }

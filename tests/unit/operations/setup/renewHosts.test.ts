@@ -53,7 +53,9 @@ test("each module gets the pins of flake.lock, once", () => {
 test("a host keeps its pin of our modules if it could not fetch the new one", () => {
   const lock = lockAt("new", "ssh://git@git.example.org/ours");
   const project = treeOf({ "flake.lock": lock, "hosts/hv1.nix": moduleAt("old") });
-  renew(project);
+  const print = jest.fn();
+  expect(renewHostsCommand({ print }, project)).toBe(5);
+  expect(print.mock.calls).toEqual([[expect.stringContaining("hv1.nix keeps its old pin")]]);
   expect(read(project, "hv1")).toBe(
     moduleAt("new", lockedFetcher(lockAt("old"), "pulumi-microvm")),
   );
