@@ -182,6 +182,11 @@ test("an image is given up only while it is missing, and gets a successor", asyn
   await expect(stack.up(FIRST)).rejects.toThrow("recover --lost-disk kc1.var");
   expect(await findVms()).toMatchObject([{ volumes: [{ key: "kc1.var", isMissing: true }] }]);
   await asCommand((context) => writeVmMarks(context, [toVmMark("kc1", first)]));
+  const record = hv1.path("state/volumes/kc1.var.json");
+  const ours = fs.readFileSync(record, "utf8");
+  fs.writeFileSync(record, ours.replace("urn:pulumi:", "urn:pulumi:other-"));
+  await expect(giveUp()).rejects.toThrow("belongs to");
+  fs.writeFileSync(record, ours);
   await giveUp();
   await stack.up(FIRST);
   expect(await identityOnHv1()).toMatchObject({ generation: 1, replacedIds: [first.vmId] });

@@ -199,7 +199,7 @@ base64`;
 const ETCD = `
 PATH=$REAL_PATH
 case "$*" in
-  */members) cat "$BOX/k0s/peers" ;;
+  *--noproxy*/members) cat "$BOX/k0s/peers" ;;
   *) cat "$BOX/k0s/alarms" ;;
 esac`;
 

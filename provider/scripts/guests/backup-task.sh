@@ -9,6 +9,8 @@ for program in node restic; do
     "$(cat /proc/sys/kernel/hostname) does not have the program $program, which the backups need" \
     "Run up, and restart the VM if it is stale. If it is imported, end its import."
 done
+# A login has the proxy of the machine, through which the API may be unreachable.
+unset https_proxy HTTPS_PROXY
 fetch_agent || fail operation "the worker cannot read the agent of the backups: $agent_fault" \
   "Run up."
 use_proxy

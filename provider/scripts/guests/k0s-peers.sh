@@ -6,7 +6,7 @@ read_parameters
 require_k0s
 members=$(
   curl --silent --fail --http1.1 --max-time 5 --retry 30 --retry-delay 1 --retry-connrefused \
-    --cacert "$k0s_data/pki/etcd/ca.crt" --cert "$k0s_data/pki/etcd/peer.crt" \
+    --noproxy '*' --cacert "$k0s_data/pki/etcd/ca.crt" --cert "$k0s_data/pki/etcd/peer.crt" \
     --key "$k0s_data/pki/etcd/peer.key" "https://$p_address:2380/members"
 ) || fail operation "etcd did not list its members"
 fact peers "$members"

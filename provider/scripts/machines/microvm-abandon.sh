@@ -25,12 +25,6 @@ require_idle() {
   done
 }
 
-# p_stack: how the owner in each record of this stack begins
-require_stack() {
-  [ ! -e "$1" ] || grep -Fq -e "$p_stack" "$1" ||
-    fail owned "$1 belongs to $(urn_of "$1"); nothing was changed"
-}
-
 # Under their names, the backups of the abandoned cluster would pass for the newest of the site. A
 # host that is in use again also has later ones, which are copies of those of the site.
 rename_own_backups() {

@@ -6,6 +6,7 @@
 # require_lost RECORD
 require_lost() {
   [ -e "$1" ] || return 0
+  require_stack "$1"
   image=$(sed -n 's/.*"image":"\(\/[^"]*\)".*/\1/p' "$1")
   require_mounted "$image"
   if [ -e "$image" ] || [ -L "$image" ]; then
@@ -19,6 +20,7 @@ working
 [ "$has_waited" = no ] || fail_late "$p_name"
 unit_has_ended "$unit" ||
   fail operation "$p_name runs; nothing was changed" "Repeat this command."
+require_stack "$record"
 for key in $p_keys; do require_lost "$STATE/volumes/$key.json"; done
 journal "giving up the lost images of $p_name: $p_keys"
 [ ! -e "$record" ] || uninstall_vm
