@@ -43,14 +43,19 @@ const QUANTITY_UNITS: Record<string, number> = {
   M: 1e6,
   G: 1e9,
   T: 1e12,
+  P: 1e15,
+  E: 1e18,
   Ki: 2 ** 10,
   Mi: 2 ** 20,
   Gi: 2 ** 30,
   Ti: 2 ** 40,
+  Pi: 2 ** 50,
+  Ei: 2 ** 60,
 };
 
 /** Parses a quantity of Kubernetes: `500m`, `2Gi`. 0 for any other text. */
 export function parseQuantityText(text: string): number {
-  const [, digits = "0", unit = ""] = /^(\d+(?:\.\d+)?)([mkKMGT]i?)?$/.exec(text) ?? [];
+  const [, digits = "0", unit = ""] =
+    /^\+?((?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?)([mkKMGTPE]i?)?$/.exec(text) ?? [];
   return Number(digits) * (QUANTITY_UNITS[unit] ?? 0);
 }

@@ -8,7 +8,7 @@ import { jsonSchema } from "../../../tools/schema/jsonSchema";
 import { siteFilePage } from "../../../tools/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
 import { intToIpv4, isUsableIp, ipv4ToInt } from "../../../contract/ip";
-import { formatSize } from "../../../contract/sizes";
+import { formatSize, parseQuantityText } from "../../../contract/sizes";
 import { renderSiteJson } from "../../../site/siteJson";
 import { parseDuration, parseSize } from "../../../site/parse/units";
 
@@ -22,6 +22,10 @@ describe("units", () => {
         expect(parseSize(formatSize(sizeMiB))).toBe(sizeMiB);
       }),
     );
+  });
+  test("quantities of Kubernetes", () => {
+    const texts = ["500m", ".5", "1e9", "1E", "1Pi", "2Gi", "much"];
+    expect(texts.map(parseQuantityText)).toEqual([0.5, 0.5, 1e9, 1e18, 2 ** 50, 2 ** 31, 0]);
   });
   test("known sizes and durations", () => {
     expect(["20GiB", "1.5GiB", "512MiB", "1TiB"].map(parseSize)).toEqual([
