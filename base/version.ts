@@ -12,3 +12,7 @@ export function packageVersion(): string {
   if (manifest instanceof Object && "version" in manifest) return String(manifest.version);
   throw new Error("package.json has no version");
 }
+
+/** Negative if `a` is the older one. For versions without a prerelease: `v1.9.0`, `1.10`. */
+export const compareVersions = (a: string, b: string): number =>
+  a.replace(/^v/, "").localeCompare(b.replace(/^v/, ""), "en", { numeric: true });

@@ -2,6 +2,7 @@
  * Warns of a public repository in a Gitea before 1.27.1. Anybody who reaches such a server can read
  * its files without a login, among them its own tokens (CVE-2026-59774, GHSA-6v53-hr58-556r). Pure.
  */
+import { compareVersions } from "../../base/version";
 import { chartName, isExactSemver } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
 import { parseValues } from "../../contract/json";
@@ -38,5 +39,4 @@ function isAffected({ chart, values }: SeedRelease): boolean {
   return isExactSemver(chart.version) && !isBefore(LAST_AFFECTED_CHART, chart.version);
 }
 
-const isBefore = (version: string, other: string): boolean =>
-  version.replace(/^v/, "").localeCompare(other.replace(/^v/, ""), "en", { numeric: true }) < 0;
+const isBefore = (version: string, other: string): boolean => compareVersions(version, other) < 0;

@@ -3,6 +3,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { runProgram } from "../../base/process";
 import { findProgram } from "../../base/programs";
+import { compareVersions } from "../../base/version";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { SiteModel } from "../../site/model";
 
@@ -66,7 +67,7 @@ export async function checkRestic(use: string): Promise<DoctorFinding[]> {
   if (code !== 0 || version === undefined) {
     return unfit('"restic version" prints no version, and 0.17.1 or newer is required');
   }
-  const isOld = version.localeCompare("0.17.1", "en", { numeric: true }) < 0;
+  const isOld = compareVersions(version, "0.17.1") < 0;
   return isOld ? unfit(`restic ${version} is older than 0.17.1`) : [];
 }
 

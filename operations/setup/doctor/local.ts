@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { outputOf } from "../../../base/process";
 import { findProgram } from "../../../base/programs";
-import { MIN_NODE_MAJOR } from "../../../base/version";
+import { MIN_NODE_MAJOR, compareVersions } from "../../../base/version";
 import { findLargeLinkedTrees } from "../../../components/project/links";
 import { pulumiProjectCommand } from "../../../contract/commands";
 import { stateAccessRemedy } from "../../pulumi/access";
@@ -77,7 +77,7 @@ export function checkMinVersion(
   if (version === undefined) {
     return [localFinding(`${name} is not on PATH`, advice)];
   }
-  if (version.localeCompare(oldest.join("."), "en", { numeric: true }) >= 0) return [];
+  if (compareVersions(version, oldest.join(".")) >= 0) return [];
   return [localFinding(`${name} ${version} is too old`, advice)];
 }
 

@@ -5,6 +5,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { findProgram } from "../../../base/programs";
 import { findProjectFile } from "../../../base/project";
+import { compareVersions } from "../../../base/version";
 import { pulumiProjectCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
 import type { SiteModel } from "../../../site/model";
@@ -79,7 +80,7 @@ async function ambientFindings({ name, version }: Plugin, file: string): Promise
   // It loads gRPC, which a command seldom needs.
   const { readPluginVersion } = await import("./pluginVersion.js");
   const found = await readPluginVersion(file);
-  if (found !== undefined && found.localeCompare(version, "en", { numeric: true }) >= 0) return [];
+  if (found !== undefined && compareVersions(found, version) >= 0) return [];
   const fault = found === undefined ? "reports no version" : `is ${found}`;
   return [
     localFinding(

@@ -1,9 +1,10 @@
 /** Finds the workflows of a repository that come from the template, and those that are outdated. */
-import { existsSync, readFileSync, readdirSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { readFileSync, readdirSync } from "node:fs";
+import { join, relative } from "node:path";
 import { printable } from "../../../base/printable";
 import { ownProjectCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
+import { findGitRoot } from "../../../gitops/tree/artifact";
 import { packageRoot } from "../init/pin";
 
 /** The folder of a forge -> its folder in the template. */
@@ -49,11 +50,6 @@ export function outdatedWorkflowWarnings(project: string): string[] {
 
 /** The revision in the first line of a workflow. */
 export const workflowRevision = (text: string): number => Number(MARK.exec(text)?.[2] ?? 0);
-
-function findGitRoot(directory: string): string | undefined {
-  if (existsSync(join(directory, ".git"))) return directory;
-  return dirname(directory) === directory ? undefined : findGitRoot(dirname(directory));
-}
 
 function listYamlFiles(directory: string): string[] {
   const entries = unlessThrown(() => readdirSync(directory, { withFileTypes: true })) ?? [];

@@ -9,6 +9,7 @@ import { cpSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, parse } from "node:path";
 import { gitEnvironment, gitOutput, runGit } from "../../../base/git";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { compareVersions } from "../../../base/version";
 import { CliError, EXIT } from "../../terminal/errors";
 import { packageRoot, readFilesBelow } from "../init/pin";
 import type { RepoFiles } from "../init/pin";
@@ -31,7 +32,7 @@ export function readEarlierWorkflows(): Promise<RepoFiles[]> {
   const patches = join(root, "templates", "earlier-workflows");
   const names = readdirSync(patches)
     .filter((name) => name.endsWith(".patch"))
-    .sort((a, b) => b.localeCompare(a, "en", { numeric: true }));
+    .sort((a, b) => compareVersions(b, a));
   return withPrivateDirectory(async (directory) => {
     for (const forge of [".github", ".gitea"]) {
       cpSync(join(templateDir(root), forge), join(directory, forge), { recursive: true });
