@@ -1,4 +1,5 @@
 /** Stops a run at one of the provider's requests that change something in the cluster. */
+import { STACK_USERS } from "./audit";
 import { Gate, NEVER } from "./kill";
 import { lab, ok, on, until } from "./lab";
 
@@ -104,7 +105,7 @@ export class ApiGate extends Gate {
 const put = (machine: string, path: string, text: string): Promise<string> =>
   ok(lab(["ssh", machine, `cat >${path}`], text));
 
-/** Only for the provider's identity. Requests go on if the gate does not answer. */
+/** Only for the stack's users. Requests go on if the gate does not answer. */
 function webhookOf(url: string, caBundle: string): object {
   const all = { apiGroups: ["*"], apiVersions: ["*"], operations: ["*"], resources: ["*/*"] };
   return {
@@ -117,7 +118,10 @@ function webhookOf(url: string, caBundle: string): object {
         clientConfig: { url, caBundle },
         rules: [all],
         matchConditions: [
-          { name: "provider", expression: "request.userInfo.username == 'pulumi-microvm'" },
+          {
+            name: "provider",
+            expression: `request.userInfo.username in ${JSON.stringify(STACK_USERS)}`,
+          },
         ],
         failurePolicy: "Ignore",
         sideEffects: "None",

@@ -1,5 +1,6 @@
 /** What the API servers of the lab did, by their audit logs: lab/flake/scripts/k0s/audit.yaml. */
 import { z } from "zod";
+import { ADMIN_ACCOUNT } from "../../clients/k0s/adminAccount";
 import { on } from "./lab";
 
 const LOG = "/var/log/k0s-audit.log";
@@ -20,6 +21,11 @@ const cordon = z.object({ spec: z.object({ unschedulable: z.literal(true) }) });
 
 /** The user of the provider's requests. */
 export const PROVIDER_USER = "pulumi-microvm";
+
+/** The provider, and the account of the kubeconfig, as which the plugin kubernetes logs in. */
+export const STACK_USERS = [PROVIDER_USER, `system:serviceaccount:kube-system:${ADMIN_ACCOUNT}`];
+
+export const isOfStack = (line: string): boolean => STACK_USERS.includes(line.split(" ")[0] ?? "");
 
 /**
  * Requests that drain or delete, in a span of time: `pulumi-microvm delete nodes w1`. A patch that

@@ -11,7 +11,7 @@ import { buildPreview } from "../../../operations/plan/build";
 import { temporaryDirectory } from "../../../lab/stack/environment";
 import { readRecording } from "../../previewRecordings";
 import { soakTest } from "../../selection";
-import { PROVIDER_USER, auditedBefore } from "../audit";
+import { auditedBefore, isOfStack } from "../audit";
 import { clusterSite, kubectl, useCluster } from "../cluster";
 import { PASSWORD, withGitea } from "../flux";
 import { previewOfCommit } from "./fluxPreview";
@@ -456,7 +456,7 @@ test("a destroy deletes nothing in the cluster", async () => {
     "kubernetes-admin delete secrets probe",
   );
   const calls = await auditedBefore("hv1", "c1", from);
-  expect(calls.filter((line) => line.startsWith(PROVIDER_USER))).toEqual([]);
+  expect(calls.filter(isOfStack)).toEqual([]);
   expect(await Promise.all(["hv1", "hv2"].map(leftOn))).toEqual(["", ""]);
   const images = "cd /var/lib/microvms; find c1 w1 w2 -name '*.img' 2>/dev/null; true";
   expect([await on("hv1", images), await on("hv2", images)]).toEqual(["c1/var.img", ""]);

@@ -5,7 +5,6 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ADMIN_ACCOUNT } from "../../../clients/k0s/adminAccount";
 import {
   TREES,
   TREE_NAMES,
@@ -17,7 +16,6 @@ import { makeChart } from "../../kube/chart";
 import { sample } from "../../sample";
 import { SELECTION, soakTest } from "../../selection";
 import { ApiGate } from "../apiGate";
-import { PROVIDER_USER } from "../audit";
 import { clusterSite, kubectl, useCluster } from "../cluster";
 import { PASSWORD, PushedRepository, apply, createRepository, withGitea } from "../flux";
 import { awaitObjects, prepareTrees, reconcileTree, removeTree } from "./fluxTrees";
@@ -53,22 +51,12 @@ beforeAll(async () => {
   await setSite();
   await up();
   await gate.install();
-  await extendGateToPlugin();
 });
 afterAll(async () => {
   await pulumi("config", "rm", "giteaPassword", STACK);
   await gitOps.close();
   repository.remove();
 });
-
-/** The gate knows only the provider's user. The plugin logs in as the kubeconfig's account. */
-async function extendGateToPlugin(): Promise<void> {
-  const users = [PROVIDER_USER, `system:serviceaccount:kube-system:${ADMIN_ACCOUNT}`];
-  const path = "/webhooks/0/matchConditions/0/expression";
-  const value = `request.userInfo.username in ${JSON.stringify(users)}`;
-  const patch = JSON.stringify([{ op: "replace", path, value }]);
-  await kubectl("c1", `patch validatingwebhookconfiguration/gate --type=json --patch='${patch}'`);
-}
 
 interface More {
   /** OWNER/NAME, which is pushed to. */

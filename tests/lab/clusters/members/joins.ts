@@ -1,6 +1,6 @@
 /** Members join, also with taints, leave, and come back under their old addresses. */
 import { soakTest } from "../../../selection";
-import { PROVIDER_USER, audited } from "../../audit";
+import { PROVIDER_USER, audited, isOfStack } from "../../audit";
 import { CONTROLLER_ADDRESS, each, etcdMemberObjects, kubectl } from "../../cluster";
 import { Gate, killAt } from "../../kill";
 import { journalEnd, mutations } from "../../journal";
@@ -146,7 +146,7 @@ export function joins(): void {
     const byHand = before.filter((line) => line === "kubernetes-admin cordon nodes w1");
     expect(byHand).toHaveLength(1);
     const calls = await audited(CONTROLLERS, began, ended);
-    expect(calls.filter((line) => line.startsWith(`${PROVIDER_USER} `))).toEqual([]);
+    expect(calls.filter(isOfStack)).toEqual([]);
     expect(calls.filter((line) => / delete | pods\/eviction /.test(line))).toEqual([]);
     const unschedulable = "get nodes -o jsonpath='{.items[*].spec.unschedulable}'";
     expect(await kubectl("c1", unschedulable)).toBe("");
