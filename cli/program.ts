@@ -35,7 +35,7 @@ export function makeProgram(
   end: (code: number) => void,
 ): Command {
   const program = new Program("pulumi-microvm")
-    .description("Sets up, changes and operates a site of microVMs on NixOS hypervisors.")
+    .description("Runs Kubernetes in microVMs on your NixOS hosts, from one site file.")
     .version(version)
     .option("-C, --cwd <directory>", "the Pulumi project; default: the current directory")
     .option("-s, --stack <name>", "the stack; default: the selected or the only one")
@@ -83,9 +83,9 @@ export function makeProgram(
   addCompletionCommands(program, invocation);
   addRenewCommands(program, invocation);
   addDailyCommands(program.commandsGroup("Every day:"), invocation);
+  addImageCommands(program, invocation);
   addReviewCommands(program.commandsGroup("Review changes:"), invocation);
   addCopyCommands(program.commandsGroup("Temporary clusters:"), invocation);
-  addImageCommands(program, invocation);
   addMaintenanceCommands(program.commandsGroup("Maintain:"), invocation);
   addBackupCommands(program.commandsGroup("Back up and restore:"), invocation);
   addClaimCommands(program, invocation);

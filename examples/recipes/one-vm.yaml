@@ -16,7 +16,7 @@ vms:
   vm1:
     hypervisor: hv1
     vcpu: 2
-    memory: 3GiB # not exactly 2GiB: QEMU hangs with it
+    memory: 3GiB
     ip: 192.0.2.21 # free, and in the network of hostIp
     volumes:
       var: { size: 20GiB, mountPoint: /var }

@@ -141,7 +141,7 @@ function refuseProtected(orphan: Orphan, { records }: HostFacts, protection: Pro
   throw new CliError(
     `the site of ${parseUrn(urn).stack} protects ${kind} ${name}, so it stays`,
     EXIT.blocked,
-    "If it may go, remove protect from it in the site file, and repeat this command.",
+    "If it may go, set protect: false on it in the site file, and repeat this command.",
   );
 }
 
