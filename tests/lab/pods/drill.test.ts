@@ -235,6 +235,7 @@ test("plain backup saves everything, also the new app", async () => {
   expect(stdout).toContain("wiki/wiki is backed up");
   expect(stdout).toContain("bank/ledger is backed up. Its pods paused");
   expect(await checkLastBackup(SQLITE, password, "moment")).toBe("intact");
+  expect(await resultOf("backup", "verify")).toContain("is whole");
   // If these writes are there at the end, the data has not come from the backup.
   expect(await callApp(`${SHOP}/add/too-late`)).toBe([...ITEMS, "too-late"].join(" "));
   await inWiki("echo unsaved >/data/text");
@@ -399,6 +400,9 @@ soakTest(
     expect(describeTree()).toBe(tree);
     await prepareStack();
     await site.set(AT_FIRST);
+    const { text } = await program("backup", "verify");
+    const [, stored = text] = /only the bucket has the newest backup, (\S+)/.exec(text) ?? [];
+    expect(await resultOf("backup", "verify", stored)).toContain(`${stored} is whole`);
     await followScreen(["up"], async (screen) => {
       expect(screen).toMatch(/creates a new, empty cluster, but a backup .* is in the bucket/);
       const draft = join(site.gitOps.tree, "draft.txt");
