@@ -49,13 +49,19 @@ export function asScreen(output: string): string {
   return `${rows.replace(/ +$/gm, "")}\n`;
 }
 
+/** Written at the end: a lab's project is this checkout, so an edit would appear in its plans. */
+const changed: Parameters<typeof recordScreen>[] = [];
+afterAll(() => {
+  for (const one of changed) recordScreen(...one);
+});
+
 /** Expects that the page shows this output, apart from times, IDs, sizes and white space. */
 export function expectScreen(page: string, name: string, output: string): void {
   const shown = readScreens(page).get(name);
   if (shown === undefined) throw new Error(`${page} has no screen ${name}`);
   const screen = asScreen(output);
   if (withoutVaryingParts(screen) === withoutVaryingParts(shown)) return;
-  if (process.env["RECORD_SCREENS"] === "1") recordScreen(page, name, screen);
+  if (process.env["RECORD_SCREENS"] === "1") changed.push([page, name, screen]);
   else expect(screen).toBe(shown);
 }
 
