@@ -2,7 +2,7 @@
  * `pulumi-microvm init`: reads NixOS hosts, and writes the repository of a site that fits them. It
  * changes no host. Every refusal comes before the first file, and a second run resumes.
  */
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { isSiteModule } from "../../base/project";
