@@ -10,6 +10,7 @@ import { spawn } from "node:child_process";
 import { appendFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { SITE_REPOSITORY_END } from "../../contract/backups";
 import { VM_MARKS_ANNOTATION } from "../../contract/vmMarks";
 import { attempt, failure, run } from "../../support/command";
 import { step, waitFor } from "../../support/progress";
@@ -18,8 +19,11 @@ import { labStack, releaseSource, stateDirectory } from "../paths";
 import { labEnvironment } from "../stack/environment";
 import { BACKUP_KEYS, objectStoreCommand } from "../standIns/objectStore";
 import type { Recording } from "./recording";
+import { withoutPositions } from "./stored";
 
 export const REPOSITORIES = "bucket/repositories.tar.gz";
+/** The resources that only a site with a bucket has. */
+export const BUCKET_STATE = "bucket/state.json";
 /** The site has no such VMs, so nothing is abandoned. */
 export const RECORDED_MARKS = "kc9@1798977600,kw9@1798977600=1798000000";
 
@@ -83,6 +87,8 @@ export async function recordBucket(checkout: string, recording: Recording): Prom
     password: await secret("pulumi-microvm", "pvc", "password"),
     ageKey: await secret("pulumi", "config", "get", "ageKey"),
   });
+  const state = await secret("pulumi", "stack", "export", "--show-secrets");
+  recording.writeJson(BUCKET_STATE, stateOfBackups(state.replaceAll(checkout, "/tmp/site")));
   const copies = { "site.yaml": SITE, "settings.yaml": `Pulumi.${labStack}.yaml` };
   for (const [name, file] of Object.entries(copies)) {
     recording.write(`bucket/${name}`, readFileSync(join(checkout, file), "utf8"));
@@ -90,9 +96,21 @@ export async function recordBucket(checkout: string, recording: Recording): Prom
   const bundle = ["bundle", "create", recording.at("bucket/gitops.bundle"), "--all"];
   await run(["git", "-C", join(checkout, TREE), ...bundle]);
   const objects = join(STORE, "objects", BUCKET);
-  await run(["tar", "-czf", recording.at(REPOSITORIES), "--exclude=.sgwtmp", "-C", objects, "."]);
+  // The lab's project is the checkout, so the backup of the site would have all of our history.
+  const excluded = ["--exclude=.sgwtmp", `--exclude=*${SITE_REPOSITORY_END}`];
+  await run(["tar", "-czf", recording.at(REPOSITORIES), ...excluded, "-C", objects, "."]);
   // `backup setup` has written the bucket into it.
   await run(["git", "-C", checkout, "checkout", "--", SITE]);
+}
+
+const exported = z.object({
+  deployment: z.object({ resources: z.array(z.looseObject({ type: z.string() })) }),
+});
+
+function stateOfBackups(json: string): z.infer<typeof exported> {
+  const { resources } = exported.parse(JSON.parse(json, withoutPositions)).deployment;
+  const types = ["microvm:index:Backups", "microvm:index:SiteBackup"];
+  return { deployment: { resources: resources.filter(({ type }) => types.includes(type)) } };
 }
 
 const access = z.object({ repository: z.string(), password: z.string(), ageKey: z.string() });

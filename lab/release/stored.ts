@@ -79,7 +79,7 @@ const LEFT_OUT = [
 const MACHINES = { hv1: OF_HOSTS, hv2: OF_HOSTS, kc1: OF_GUESTS, kw1: OF_GUESTS };
 
 /** The positions of the code that has registered a resource have paths of this machine. */
-const withoutPositions = (key: string, value: unknown): unknown =>
+export const withoutPositions = (key: string, value: unknown): unknown =>
   key === "sourcePosition" || key === "stackTrace" ? undefined : value;
 
 export async function recordStored(project: Project, recording: Recording): Promise<void> {
