@@ -26,8 +26,8 @@ function revealed(_key: string, value: unknown): unknown {
 }
 
 /** The resources in the recorded state, with secrets as plain values. */
-export const stateOf = (recording: Recording): z.infer<typeof resource>[] =>
-  state.parse(JSON.parse(recording.read("state.json"), revealed)).deployment.resources;
+export const stateOf = (recording: Recording, file = "state.json"): z.infer<typeof resource>[] =>
+  state.parse(JSON.parse(recording.read(file), revealed)).deployment.resources;
 
 /** Keywords of a schema that reject values. They may go, but not come or change. */
 const LIMITS = ["pattern", "minimum", "maximum", "minItems", "enum", "propertyNames"];

@@ -8,8 +8,8 @@ import { evaluate } from "./nix";
 
 const NIX = "offers/nix.json";
 
-/** Options that had no effect any more. The changelog says to remove them. */
-const REMOVED = ["option k0s-node.isLeader", "option microvm-guest.persistentEtc"];
+/** Options that have gone since the release. The changelog says what replaces them. */
+const REMOVED: string[] = [];
 
 /** Whether an offer such as `optional boolean` accepts all that the released one accepted. */
 function accepts(now: string | undefined, released: string): boolean {

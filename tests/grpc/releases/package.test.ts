@@ -13,14 +13,16 @@ test.each(releasesWith(PACKAGE))("the exports of %s", (_, recording) => {
   expect(packageOffers(checkout)).toMatchObject(recording.readJson(PACKAGE, offers));
 });
 
-/** What has gone with K8up, and the former names. The changelog says what replaces them. */
-const REMOVED = / add-backups| backup setup (-n|--namespace)$| claims| snapshots| --claim$/;
+/** Commands and flags that have gone since the release. The changelog says what replaces them. */
+const REMOVED: string[] = [];
 
 test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_, recording) => {
   const released = Object.entries(recording.readJson(COMMANDS, offers));
   const now = commandOffers(checkout);
   // A command may require less than it did.
-  const kept = released.filter(([name]) => !REMOVED.test(name) && now[name] !== "requires nothing");
+  const kept = released.filter(
+    ([name]) => !REMOVED.includes(name) && now[name] !== "requires nothing",
+  );
   expect(now).toMatchObject(Object.fromEntries(kept));
 });
 
@@ -28,26 +30,18 @@ test.each(releasesWith(COMMANDS))("the commands, flags and exit codes of %s", (_
  * Types that were widened since the release. No type can accept the wider values and be read as the
  * narrower ones, so the changelog has an upgrade step. The next recording checks them in full.
  */
-const WIDENED = [
-  // `fsType` can be "xfs".
-  ...["Site", "HypervisorHostArgs", "MicroVm", "Volume", "VolumeArgs", "VmModel", "VolumeModel"],
-  ...["SiteDefinition", "VmDefinition", "VolumeDefinition", "ProfileDefinition"],
-  // `backup.recipients` is optional with a bucket.
-  "ClusterDefinition",
-  // Its internal constructor takes the VMs, whose volumes have the further output `identity`.
-  "Cluster",
-];
+const WIDENED: string[] = [];
 
-/** Types that the manual has never named. The changelog says what replaces them. */
-const GONE = [
-  ...["SshCredentials", "ShareModel", "Checks", "UpdatePolicy", "OnDelete", "DrainChoice"],
-  ...["BACKUP_SCHEDULES", "TAINT_EFFECTS"],
-].map((name) => `${name}: is gone`);
+/** Types that have gone since the release. The changelog says what replaces them. */
+const GONE: string[] = [];
 
 test.each(releasesWith(TYPES))("the types of %s", (_, recording) => {
   const breaks = typeBreaks(recording.readJson(TYPES, offers), declarations(checkout));
-  const known = WIDENED.map((name) => `${name}: cannot be read`);
-  expect(breaks.filter((one) => ![...known, ...GONE].includes(one))).toEqual([]);
+  const known = [
+    ...WIDENED.map((name) => `${name}: cannot be read`),
+    ...GONE.map((name) => `${name}: is gone`),
+  ];
+  expect(breaks.filter((one) => !known.includes(one))).toEqual([]);
 });
 
 test("the comparison of types finds each kind of break", () => {

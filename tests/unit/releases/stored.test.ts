@@ -7,6 +7,7 @@ import { verifyBackup } from "../../../operations/backups/cluster/archive";
 import { Forge } from "../../../operations/forge/api";
 import { findStackComment } from "../../../operations/forge/comments";
 import { derivePlanSigningKey } from "../../../operations/plan/planKey";
+import { BUCKET_STATE } from "../../../lab/release/bucket";
 import { machineFiles } from "../../../lab/release/machineFiles";
 import { checkOwnership } from "../../../base/ownership";
 import { parseRecord } from "../../../base/record";
@@ -30,15 +31,20 @@ const SCHEMA = "offers/provider-schema.json";
 test.each(releasesWith(SCHEMA))("the state of %s has each type of its provider", (_, recording) => {
   const { resources } = recording.readJson(SCHEMA, z.object({ resources: map }));
   const wanted = Object.keys(resources).filter((type) => !OF_OTHER_SITES.includes(type));
-  const recorded = stateOf(recording).map(({ type }) => type);
+  const recorded = [...stateOf(recording), ...stateOf(recording, BUCKET_STATE)].map(
+    ({ type }) => type,
+  );
   expect(new Set(recorded.filter((type) => type.startsWith("microvm:")))).toEqual(new Set(wanted));
 });
 
-describe.each(releasesWith("state.json"))("%s", (_, recording) => {
-  const state = stateOf(recording);
-  const ours = state.filter(({ type }) => type.startsWith("microvm:"));
-  const cluster = ours.find(({ type }) => type === "microvm:index:K0sCluster");
-  afterEach(() => jest.restoreAllMocks());
+afterEach(() => jest.restoreAllMocks());
+
+const STATES = ["state.json", BUCKET_STATE].flatMap((file) =>
+  releasesWith(file).map(([commit, recording]) => [file, commit, recording] as const),
+);
+
+describe.each(STATES)("%s of %s", (file, _, recording) => {
+  const ours = stateOf(recording, file).filter(({ type }) => type.startsWith("microvm:"));
 
   test.each(ours)("the state of $type $id is read, and at most gets an ID", (recorded) => {
     // The certificate in the kubeconfig lasts a year.
@@ -53,6 +59,12 @@ describe.each(releasesWith("state.json"))("%s", (_, recording) => {
     const changes = resource.diff(outputs, inputs, checked.inputs, []);
     expect([...changes.keys()]).toEqual(lacksId ? ["identity"] : []);
   });
+});
+
+describe.each(releasesWith("state.json"))("%s", (_, recording) => {
+  const state = stateOf(recording);
+  const ours = state.filter(({ type }) => type.startsWith("microvm:"));
+  const cluster = ours.find(({ type }) => type === "microvm:index:K0sCluster");
 
   test("the configuration of its provider is valid", () => {
     const provider = state.find(({ type }) => type === "pulumi:providers:microvm");
