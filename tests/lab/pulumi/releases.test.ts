@@ -27,6 +27,9 @@ const GITEA = "/api/v1/namespaces/gitea/services/gitea-http:3000/proxy";
 /** Their sites have a pool of three replicas on one OSD. Their `status` did not notice that. */
 const WITH_BROKEN_POOL = ["b19cacdc", "d502d51c"];
 
+/** The first version of site.json in which each cluster has a schedule. */
+const WITH_DAILY_BACKUPS = 6;
+
 const bootIds = (): Promise<string[]> => Promise.all(Object.values(VMS).flat().map(bootId));
 
 const fields = z.record(z.string(), z.unknown());
@@ -81,6 +84,9 @@ describe.each(RELEASES)("the site of %s", (release, recording) => {
     await project.pulumi("up", "--yes", "--skip-preview");
     expect(await on("kc1", "systemctl is-active k0s-retain")).toContain("active");
     expect(await on("kc1", "systemctl cat k0s-backup")).toContain("k0s-backup-timer");
+    // A replay has no backups on its hosts. Only an up that brings the schedule makes one.
+    const { version } = recording.readJson("site.json", z.object({ version: z.number() }));
+    if (version >= WITH_DAILY_BACKUPS) await project.program("backup");
     expect(await project.program("backup", "list")).toContain(".tar.gz.age");
     expect(await k0s()).toBe(before);
   });
