@@ -89,7 +89,8 @@ require_boot_loader() {
   done
 }
 
-# require_stack RECORD: it is absent, or ours. p_stack: how the owner in each record of this stack begins
+# require_stack RECORD: it is absent, or ours.
+# p_stack: how the owner in each record of this stack begins
 require_stack() {
   [ ! -e "$1" ] || grep -Fq -e "$p_stack" "$1" ||
     fail owned "$1 belongs to $(urn_of "$1"); nothing was changed"
