@@ -85,8 +85,8 @@ export interface HostStatus {
   loss?: FaultAndRemedy | undefined;
   /** It has the record of a recovery that runs, or was interrupted. */
   isInRecovery?: boolean;
-  /** By how much its clock is ahead of this machine's. Absent if it was not read. */
-  clockOffsetSeconds?: number;
+  /** By how much its clock is ahead of this machine's. Absent if it is unread or not checked. */
+  clockOffsetSeconds?: number | undefined;
   /** What could not be read of a host that answers. */
   gaps?: UnreadPart[];
 }
@@ -278,7 +278,9 @@ export class StackObserver {
       const error = this.findLoss(host, facts);
       const loss = error && { what: error.what, remedy: error.remedy ?? "" };
       const isInRecovery = hasRecoveryRecord(facts, prefix);
-      const clockOffsetSeconds = facts.clockSeconds - facts.readAtSeconds;
+      // Nothing would report a wrong clock that is not checked, so it must not judge the backups.
+      const clockOffsetSeconds =
+        wanted?.checks.clock === "off" ? undefined : facts.clockSeconds - facts.readAtSeconds;
       const seen = { orphans, room, disks, loss, isInRecovery, clockOffsetSeconds, gaps };
       return { host, reason: "", remedy: "", ...seen };
     } catch (error) {

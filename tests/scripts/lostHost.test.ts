@@ -1,24 +1,15 @@
 /** What `status` and a preview say of a host that has lost its data, or returns with old VMs. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { observeStack } from "../../operations/status/observe";
 import { statusOf } from "../unit/operations/status/statusOf";
 import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
+import { observeSite } from "./observedSite";
 import { FLAGS, keepOffCommand, standInForProject } from "./returnedHost";
 
 useMovedVm();
 
 async function listFindings(severity: string) {
-  const prefix = "urn:pulumi:lab::model::";
-  const resources = [...stack.state].map(([key, recorded]) => {
-    const type = `microvm:index:${key.split(" ")[0]}`;
-    return { ...recorded, type, urn: `${prefix}${type}::${key.split(" ")[1]}` };
-  });
-  const state = { config: parseProviderConfig(hosts.config()), resources, prefix };
-  const flags = { directory: hv1.path("."), stack: "lab" };
-  const observed = await observeStack(state, flags, new AbortController().signal);
-  const { text } = statusOf(observed ?? {});
+  const { text } = statusOf((await observeSite()) ?? {});
   return text.split("\n\n").filter((part) => part.startsWith(`${severity} `));
 }
 
