@@ -111,7 +111,7 @@ async function measureEach(
       lab,
       command: name,
       seconds: rounded(time),
-      requests: lines.filter((line) => line === "request").length,
+      requests: lines.filter((line) => line.startsWith("request ")).length,
       receivedMB: rounded(((await receivedBytes()) - before) / 1e6),
       logins: lines.filter((line) => line === "login").length,
     };

@@ -5,9 +5,13 @@ import { appendFileSync } from "node:fs";
 import { z } from "zod";
 
 const file = z.string().parse(process.env["BENCH_RECORD"]);
+const sent = z.object({ request: z.object({ method: z.string(), path: z.string() }) });
 const started = z.object({ process: z.instanceof(ChildProcess) });
 
-subscribe("http.client.request.start", () => appendFileSync(file, "request\n"));
+subscribe("http.client.request.start", (message) => {
+  const { method, path } = sent.parse(message).request;
+  appendFileSync(file, `request ${process.pid} ${method} ${path}\n`);
+});
 subscribe("child_process", (message) => {
   const child = started.parse(message).process;
   child.once("spawn", () => {

@@ -15,8 +15,13 @@ export async function countTraffic(...words: string[]) {
     const variables = [`NODE_OPTIONS=--require "${RECORDER}"`, `BENCH_RECORD=${record}`];
     await execute("env", ...variables, process.execPath, MAIN, STACK, ...words);
     const lines = readFileSync(record, "utf8").split("\n");
-    const count = (kind: string) => lines.filter((line) => line === kind).length;
-    return { logins: count("login"), requests: count("request") };
+    const requests = lines.filter((line) => line.startsWith("request "));
+    return {
+      logins: lines.filter((line) => line === "login").length,
+      requests: requests.length,
+      /** A request that one process repeats counts once. */
+      distinctRequests: new Set(requests).size,
+    };
   } finally {
     rmSync(directory, { recursive: true });
   }

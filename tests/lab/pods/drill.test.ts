@@ -288,8 +288,8 @@ test("status and up keep to their numbers of logins and requests", async () => {
   expect(push.logins).toBeLessThanOrEqual(status.logins + 2 * unchanged.logins);
   expect(status.requests).toBeLessThan(110);
   expect(unchanged.requests).toBeLessThan(120);
-  // The wait for Flux polls, so a busy machine needs more.
-  expect(push.requests).toBeLessThan(450);
+  // The wait for Flux polls, so the number of repeats depends on the machine.
+  expect(push.distinctRequests).toBeLessThan(450);
 });
 
 soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {
