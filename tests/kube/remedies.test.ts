@@ -132,10 +132,11 @@ soakDescribe("a cluster with Gitea and Flux", () => {
       "The age key of the GitOps tree",
     );
     const recipient = "$(age-keygen -y ~/.config/sops/age/new.agekey)";
+    const devShell = "export SOPS_AGE_KEY_FILE=~/.config/sops/age/PROJECT.agekey\n";
     await followProcedure(platform.operator, [
       ...stepsOf(both, site),
       byHand(`sed -i "s/age1.*/${recipient}/" gitops/.sops.yaml`),
-      ...stepsOf(encrypt.replace(" FILE", " apps/token.sops.yaml"), site),
+      ...stepsOf(devShell + encrypt.replace(" FILE", " apps/token.sops.yaml"), site),
       expectApplied,
       ...stepsOf(remove, site),
       byHand(`kubectl -n hello delete secret token; echo >>gitops/apps/hello.yaml; ${COMMIT}`),
