@@ -195,8 +195,17 @@ soakTest("a failed health check is reported also during its retry", async () => 
 });
 
 soakTest("a root that cannot be built fails the up with its cause", async () => {
-  await sh(`printf 'apiVersion: v1\\nkind: Secret\\nmetadata: {name: a, namespace: default}
-stringData: {a: "ENC[a]"}\\nsops: {mac: "ENC[a]"}\\n' >gitops/clusters/lab/a.yaml && ${COMMIT}`);
+  const damaged = "ENC[AES256_GCM,data:YQ==,iv:YQ==,tag:YQ==,type:str]";
+  const secret = {
+    apiVersion: "v1",
+    kind: "Secret",
+    metadata: { name: "a", namespace: "default" },
+  };
+  platform.write(
+    "site/gitops/clusters/lab/a.yaml",
+    JSON.stringify({ ...secret, stringData: { a: damaged }, sops: { mac: damaged } }),
+  );
+  await sh(COMMIT);
   expect(await platform.operator.refusal(site)).toMatch(/flux-system fails: BuildFailed.*\n +\w/);
   await sh(REVERT);
   await up();
