@@ -289,7 +289,7 @@ test("status and up keep to their numbers of logins and requests", async () => {
   expect(status.requests).toBeLessThan(110);
   expect(unchanged.requests).toBeLessThan(120);
   // The wait for Flux polls, so the number of repeats depends on the machine.
-  expect(push.distinctRequests).toBeLessThan(450);
+  expect(push.distinctRequests).toBeLessThan(350);
 });
 
 soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {
