@@ -5,7 +5,7 @@ import type { ExitCode } from "../../operations/terminal/errors";
 import type { JsonFlag } from "../../operations/terminal/terminal";
 import type { CliContext } from "./invocation";
 
-const BACKUP_HELP = "a file, or a name from backup list; default: the newest";
+const BACKUP_HELP = "a file, or the name of a backup; default: the newest";
 const IDENTITY_HELP = "a private age or SSH key; default: the keys of the stack and your own";
 
 interface IdentityFlag {
@@ -55,7 +55,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
   backups
     .command("fetch")
     .description("download an encrypted backup of the cluster")
-    .argument("[name]", "default: the newest")
+    .argument("[name]", "default: the newest on the hypervisors")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
       const { backupFetchCommand } = await import("../../operations/backups/cluster/backup.js");

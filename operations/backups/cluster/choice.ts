@@ -12,7 +12,7 @@ import { fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { stackSecrets } from "../../pulumi/config";
 import { withStackCluster } from "../../stack/cluster";
-import { readSiteQuietly } from "../../stack/site";
+import { readSiteQuietly, tryLoadSiteModel } from "../../stack/site";
 import { readStackState } from "../../stack/state";
 import type { StackState } from "../../stack/state";
 import { CliError, EXIT } from "../../terminal/errors";
@@ -21,6 +21,7 @@ import type { Terminal } from "../../terminal/terminal";
 import { verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
 import { openRepositoryAt, readBucketAccess } from "./bucket";
+import { separateClusterLines } from "./lines";
 import { findBackupIdentities, listBackupsInBucket, verifyWithAnyKey } from "./search";
 import type { ClusterBackupSource } from "./search";
 
@@ -66,7 +67,7 @@ export async function withChosenBackup<T>(
       findBackupIdentities(scratch, secrets, config.identityFiles);
     if (isFile) return open(backup, backup, keysOf(await readStackState(terminal, flags)));
     const { name, keys } = await withStackCluster(terminal, flags, async ({ context, state }) => {
-      const listBucket = async (): Promise<Download[]> => {
+      const listBucket = async (): Promise<ClusterBackupSource[]> => {
         const access = await findBucket(terminal, flags, state);
         if (access === undefined) return [];
         const place = { scratch, signal: context.signal };
@@ -80,18 +81,22 @@ export async function withChosenBackup<T>(
   });
 }
 
-/** Prefers the state, because a program may build its site without a file. */
+/**
+ * Prefers the state, because a program may build its site without a file. Until the next `up`, only
+ * the site file knows of a new bucket.
+ */
 async function findBucket(
   terminal: Terminal,
   flags: StackFlags,
   { config, declared }: StackState,
 ): Promise<BucketAccess | undefined> {
-  if (declared === undefined) {
-    return readBucketAccess({ model: await readSiteQuietly(terminal, flags), flags });
-  }
   const { backupRepository: repository, backupCredentials: credentials = {} } = config;
+  if (repository) return { repository, credentials };
+  const model =
+    declared === undefined ? await readSiteQuietly(terminal, flags) : tryLoadSiteModel(flags);
+  if (model !== undefined) return readBucketAccess({ model, flags });
   if (repository === "") throw new Error(BUCKET_IN_TREE);
-  return repository === undefined ? undefined : { repository, credentials };
+  return undefined;
 }
 
 type Download = Pick<ClusterBackupSource, "name" | "fetch">;
@@ -102,18 +107,19 @@ type Download = Pick<ClusterBackupSource, "name" | "fetch">;
  */
 async function findDownload(
   context: Context,
-  listBucket: () => Promise<Download[]>,
+  listBucket: () => Promise<ClusterBackupSource[]>,
   name: string | undefined,
   command: string,
 ): Promise<Download> {
   const listing = await listBackups(context.pool, context);
   if (!listing.backups.some((one) => one.name === name)) {
     const bucket = await takeReading("the bucket", listBucket());
+    context.signal.throwIfAborted();
     if (!bucket.isRead) listing.unread.set(bucket.part, bucket.reason);
     const stored = knownRows(bucket).sort(compareByName);
     const named = stored.find((one) => one.name === name);
     if (named !== undefined) return named;
-    if (name === undefined) refuseNewerInBucket(stored.at(-1), listing.backups.at(-1), command);
+    if (name === undefined) refuseNewerInBucket(stored, listing.backups, command);
   }
   const found = chooseBackup(listing, name, command);
   const fetch = (file: string): Promise<void> =>
@@ -121,18 +127,30 @@ async function findDownload(
   return { name: found.name, fetch };
 }
 
+/** Both lists begin with the oldest backup. */
 function refuseNewerInBucket(
-  stored: Download | undefined,
-  onHost: ClusterBackup | undefined,
+  stored: readonly ClusterBackupSource[],
+  onHosts: readonly ClusterBackup[],
   command: string,
 ): void {
-  if (stored === undefined || stored.name <= (onHost?.name ?? "")) return;
-  const other =
-    onHost && `\n  For the newest on a host: ${ownCommand(`${command} ${onHost.name}`)}`;
+  const newest = stored.at(-1)?.name;
+  const onHost = onHosts.at(-1)?.name;
+  if (newest === undefined || newest <= (onHost ?? "")) return;
+  const take = (name: string): string => ownCommand(`${command} ${name}`);
+  const { own } = separateClusterLines([...stored, ...onHosts].sort(compareByName));
+  const newestOwn = own.at(-1)?.name ?? newest;
+  if (newestOwn !== newest) {
+    throw new CliError(
+      `the newest backup in the bucket, ${newest}, is of a cluster that a restore has replaced`,
+      EXIT.failed,
+      `For the restored cluster: ${take(newestOwn)}\n  For the replaced one: ${take(newest)}`,
+    );
+  }
+  const other = onHost === undefined ? "" : `\n  For the newest on a host: ${take(onHost)}`;
   throw new CliError(
-    `only the bucket has the newest backup, ${stored.name}`,
+    `only the bucket has the newest backup, ${newest}`,
     EXIT.failed,
-    `To take it: ${ownCommand(`${command} ${stored.name}`)}${other ?? ""}`,
+    `To take it: ${take(newest)}${other}`,
   );
 }
 
@@ -148,7 +166,7 @@ export function chooseBackup(
     throw new CliError(
       `there is no backup${name === undefined ? "" : ` ${name}`}${away}`,
       EXIT.failed,
-      `${ownCommand("backup list")} shows all.`,
+      `${ownCommand("backup list")} shows those on the hosts.`,
     );
   }
   if (name !== undefined || unread.size === 0) return found;

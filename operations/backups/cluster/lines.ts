@@ -55,11 +55,14 @@ const madeAt = (name: string): number => Date.parse(clusterBackupTime(name));
 
 export const clusterBackupSeconds = (name: string): number => madeAt(name) / 1000;
 
-/** Leaves out the backups of replaced clusters. `listed`: the newest first. */
-export function chooseClusterLine<T extends ClusterBackupName>(
+/**
+ * `all` leaves out what abandoned controllers have left on their hosts. `own` also leaves out the
+ * backups of replaced clusters in the bucket. Both keep the order of `listed`.
+ */
+export function separateClusterLines<T extends ClusterBackupName>(
   listed: readonly T[],
   abandoned: readonly AbandonedController[] = [],
-): { own: T[]; remark?: string } {
+): { all: T[]; own: T[] } {
   const apart = listed.filter(({ name, host }) =>
     abandoned.some((one) => {
       const made = clusterBackupSeconds(name);
@@ -75,10 +78,18 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   const replaced = all.filter(
     (one) => !hasBackup(ofSite, one) && isReplaced(one, clusters, hasBackup(apart, one)),
   );
-  const own = all.filter((one) => !hasBackup(replaced, one));
+  return { all, own: all.filter((one) => !hasBackup(replaced, one)) };
+}
+
+/** Leaves out the backups of replaced clusters. `listed`: the newest first. */
+export function chooseClusterLine<T extends ClusterBackupName>(
+  listed: readonly T[],
+  abandoned: readonly AbandonedController[] = [],
+): { own: T[]; remark?: string } {
+  const { all, own } = separateClusterLines(listed, abandoned);
   const newest = all[0]?.name ?? "";
   const newestOwn = own[0]?.name ?? "";
-  if (newest === newestOwn) return { own, ...offerLaterCluster(all, clusters) };
+  if (newest === newestOwn) return { own, ...offerLaterCluster(all) };
   if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
       "the bucket has backups of two clusters: a restored one, and the one that it has replaced",
@@ -95,10 +106,8 @@ const hasBackup = (all: readonly ClusterBackupName[], { name }: ClusterBackupNam
   all.some((one) => one.name === name);
 
 /** Names a cluster with another UID that may have replaced that of the newest backup. */
-function offerLaterCluster(
-  all: readonly ClusterBackupName[],
-  clusters: readonly StoredCluster[],
-): { remark?: string } {
+function offerLaterCluster(all: readonly ClusterBackupName[]): { remark?: string } {
+  const clusters = listStoredClusters(all);
   const clusterOf = (backup: ClusterBackupName): StoredCluster | undefined =>
     clusters.find(({ identity }) => identity === backup.identity);
   // A host can have a copy of the newest backup, which has no identity.

@@ -10,7 +10,11 @@ import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../../../operations/backups/cluster/archive";
 import { backupTime, backupVerifyCommand } from "../../../../../operations/backups/cluster/backup";
 import { withChosenBackup } from "../../../../../operations/backups/cluster/choice";
-import { openRepositoryAt } from "../../../../../operations/backups/cluster/bucket";
+import {
+  openRepositoryAt,
+  readBucketAccess,
+} from "../../../../../operations/backups/cluster/bucket";
+import { tryLoadSiteModel } from "../../../../../operations/stack/site";
 import { readStackState } from "../../../../../operations/stack/state";
 import { stackSecrets } from "../../../../../operations/pulumi/config";
 import { listBackups } from "../../../../../observation/backups";
@@ -37,7 +41,9 @@ jest.mock("../../../../../operations/pulumi/config", () => ({ stackSecrets: jest
 jest.mock("../../../../../operations/stack/state", () => ({ readStackState: jest.fn() }));
 jest.mock("../../../../../operations/backups/cluster/bucket", () => ({
   openRepositoryAt: jest.fn(),
+  readBucketAccess: jest.fn(),
 }));
+jest.mock("../../../../../operations/stack/site", () => ({ tryLoadSiteModel: jest.fn() }));
 jest.mock("../../../../../provider/backup/backups", () => ({ fetchBackup: jest.fn() }));
 jest.mock("../../../../../observation/backups", () => ({
   ...jest.requireActual<object>("../../../../../observation/backups"),
@@ -303,12 +309,13 @@ describe("without a file and a key", () => {
   function setUp(ageKey: string, unread = new Map<string, string>(), config = {}): void {
     jest.clearAllMocks();
     const state = { declared: [], config };
+    const context = { signal: new AbortController().signal };
     jest.mocked(readStackState).mockResolvedValue(state);
     const { file } = backup();
     const backups = [OLDER, NEWEST].map((name) => ({ name, bytes: 1, hosts: ["hv1"] }));
     jest.mocked(listBackups).mockResolvedValue({ backups, unread });
     jest.mocked(stackSecrets).mockResolvedValue(new Map([["ageKey", ageKey]]));
-    jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context: {}, state }));
+    jest.mocked(withStackCluster).mockImplementation((_, __, work) => work({ context, state }));
     jest
       .mocked(fetchBackup)
       .mockImplementation((_, __, ___, target) => pipeline([readFileSync(file)], target));
@@ -368,6 +375,31 @@ describe("without a file and a key", () => {
     await expect(verify()).rejects.toThrow("not read: the bucket: no route");
     expect(await verify(NEWEST)).toContain("is whole");
   });
+
+  test("the remedy leads with the restored cluster if the replaced one still uploads", async () => {
+    setUp("KEY", new Map(), { backupRepository: "s3:x" });
+    const [restored, replaced] = ["20261221T030000Z.tar.gz.age", "20261222T030000Z.tar.gz.age"];
+    const restoredAt = Date.parse("2026-12-20T12:00:00Z") / 1000;
+    const snapshots = [
+      { id: "1", paths: [`/${restored}`], hostname: `uid.${restoredAt}` },
+      { id: "2", paths: [`/${replaced}`], hostname: "uid" },
+    ];
+    jest.mocked(openRepositoryAt).mockResolvedValue({ snapshots });
+    const remedy: unknown = expect.stringMatching(`^For the restored .*verify ${restored}`);
+    await expect(verify()).rejects.toMatchObject({ remedy });
+  });
+
+  test.each([undefined, ""])(
+    "the site file tells of the bucket if the state has %j for it",
+    async (backupRepository) => {
+      setUp("KEY", new Map(), { backupRepository });
+      jest.mocked(tryLoadSiteModel).mockReturnValueOnce({});
+      jest.mocked(readBucketAccess).mockResolvedValueOnce({ repository: "s3:x" });
+      const snapshots = [{ id: "1", paths: ["/20261221T030000Z.tar.gz.age"] }];
+      jest.mocked(openRepositoryAt).mockResolvedValue({ snapshots });
+      await expect(verify()).rejects.toThrow("only the bucket has the newest backup");
+    },
+  );
 
   test("a key in ssh.identityFiles opens a backup", async () => {
     setUp("OTHER", new Map(), { identityFiles: [at("key")] });
