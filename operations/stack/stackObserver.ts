@@ -85,8 +85,10 @@ export interface HostStatus {
   loss?: FaultAndRemedy | undefined;
   /** It has the record of a recovery that runs, or was interrupted. */
   isInRecovery?: boolean;
-  /** By how much its clock is ahead of this machine's. Absent if it is unread or not checked. */
+  /** By how much its clock is ahead of this machine's. Absent if it is unread. */
   clockOffsetSeconds?: number | undefined;
+  /** The site has `checks.clock: require` for it. */
+  isClockRequired?: boolean;
   /** What could not be read of a host that answers. */
   gaps?: UnreadPart[];
 }
@@ -278,10 +280,11 @@ export class StackObserver {
       const error = this.findLoss(host, facts);
       const loss = error && { what: error.what, remedy: error.remedy ?? "" };
       const isInRecovery = hasRecoveryRecord(facts, prefix);
-      // Nothing would report a wrong clock that is not checked, so it must not judge the backups.
-      const clockOffsetSeconds =
-        wanted?.checks.clock === "off" ? undefined : facts.clockSeconds - facts.readAtSeconds;
-      const seen = { orphans, room, disks, loss, isInRecovery, clockOffsetSeconds, gaps };
+      const clock = {
+        clockOffsetSeconds: facts.clockSeconds - facts.readAtSeconds,
+        isClockRequired: wanted?.checks.clock === "require",
+      };
+      const seen = { orphans, room, disks, loss, isInRecovery, ...clock, gaps };
       return { host, reason: "", remedy: "", ...seen };
     } catch (error) {
       const isOurs = error instanceof ProviderError;

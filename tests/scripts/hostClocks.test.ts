@@ -1,6 +1,6 @@
-/** Which clock `status` takes for the age of backups, if all hosts are a day behind. */
+/** Which clock `status` takes for the age of backups, if hosts are a day behind. */
 import { DAY_MS } from "../../base/wait";
-import { FIRST, hosts, stack, useMovedVm } from "./movedVm";
+import { FIRST, hv1, hv2, stack, useMovedVm } from "./movedVm";
 import { observeSite } from "./observedSite";
 import { OFF } from "./remedies/site";
 
@@ -12,17 +12,18 @@ exec /bin/date "$@"
 `;
 
 test.each([
-  ["warn", -1],
-  ["off", 0],
-])("with checks.clock: %s, the site's time differs by %d days", async (clock, days) => {
-  const checked = (name: string) => ({ ...FIRST[name], checks: { ...OFF, clock } });
+  { hv1: "off", hv2: "require", isHv1Late: true, days: -1 },
+  { hv1: "off", hv2: "warn", isHv1Late: true, days: 0 },
+  { hv1: "off", hv2: "require", isHv1Late: false, days: 0 },
+])("the site's time with %j", async (row) => {
+  const checked = (name: string, clock: string) => ({ ...FIRST[name], checks: { ...OFF, clock } });
   await stack.up({
     ...FIRST,
-    "Hypervisor hv1": checked("Hypervisor hv1"),
-    "Hypervisor hv2": checked("Hypervisor hv2"),
+    "Hypervisor hv1": checked("Hypervisor hv1", row.hv1),
+    "Hypervisor hv2": checked("Hypervisor hv2", row.hv2),
   });
-  hosts.each((box) => box.stub("date", LATE_DATE));
+  for (const box of row.isHv1Late ? [hv1, hv2] : [hv2]) box.stub("date", LATE_DATE);
   const observed = await observeSite();
   expect(observed?.hypervisors).toBeDefined();
-  expect((observed?.clockOffsetMs ?? 0) / DAY_MS).toBeCloseTo(days);
+  expect((observed?.clockOffsetMs ?? 0) / DAY_MS).toBeCloseTo(row.days);
 });

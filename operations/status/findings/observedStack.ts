@@ -217,6 +217,8 @@ export function tabulateStack(
 
 /** In milliseconds. Undefined if a host agrees with this machine, or the hosts disagree. */
 export function findSharedClockOffset(hosts: readonly HostStatus[]): number | undefined {
+  // Without a required check, no finding would say that another clock judges the backups.
+  if (!hosts.some(({ isClockRequired }) => isClockRequired)) return undefined;
   const offsets = hosts.flatMap(({ clockOffsetSeconds }) => clockOffsetSeconds ?? []);
   const [first] = offsets;
   const isShared = offsets.every(

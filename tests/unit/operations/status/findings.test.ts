@@ -453,7 +453,8 @@ describe("with the clock of this machine two days ahead", () => {
   const DAYS = 2 * 24 * 3600;
   function findingsWith(...offsets: number[]) {
     const hosts = offsets.map((clockOffsetSeconds, index) => {
-      return { host: `hv${index + 1}`, reason: "", remedy: "", orphans: [], clockOffsetSeconds };
+      const clock = { clockOffsetSeconds, isClockRequired: true };
+      return { host: `hv${index + 1}`, reason: "", remedy: "", orphans: [], ...clock };
     });
     const others = hosts.map(({ host }) => ({
       ...OK,
