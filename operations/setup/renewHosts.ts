@@ -15,8 +15,7 @@ const pinPattern = (input: string): RegExp =>
 
 const KEEPS_OLD_MODULES =
   "keeps its old pin of pulumi-microvm, because flake.lock has no https address for it.\n" +
-  "  Give that input one in flake.nix, run nix flake lock, and repeat this command. Or set rev " +
-  "in the file by hand.";
+  "  Give that input one in flake.nix, run nix flake lock, and repeat this command.";
 
 export function renewHostsCommand(terminal: Terminal, project: string): ExitCode {
   const modules = (unlessThrown(() => readdirSync(join(project, "hosts"))) ?? [])
@@ -44,14 +43,14 @@ export function renewHostsCommand(terminal: Terminal, project: string): ExitCode
     let text = before.replace(pinPattern("microvm"), () => microvm);
     text = text.replace(pinPattern("pulumi-microvm"), (pin) => fetchable ?? pin);
     if (text !== before) writeAtomically(file, text, statSync(file).mode);
-    if (fetchable === undefined && pinPattern("pulumi-microvm").test(text)) {
-      terminal.print(`${printable(name)} ${KEEPS_OLD_MODULES}`);
-      code = EXIT.findings;
-      continue;
-    }
+    const keepsOldPin = fetchable === undefined && pinPattern("pulumi-microvm").test(text);
     const unchanged = pinPattern("microvm").test(text) ? "is current" : "does not pin microvm.nix";
     const result = text === before ? unchanged : "is renewed. Commit it, and copy it to its host";
-    terminal.print(`${printable(name)} ${result}.`);
+    if (text !== before || !keepsOldPin) terminal.print(`${printable(name)} ${result}.`);
+    if (keepsOldPin) {
+      terminal.print(`${printable(name)} ${KEEPS_OLD_MODULES}`);
+      code = EXIT.findings;
+    }
   }
   return code;
 }

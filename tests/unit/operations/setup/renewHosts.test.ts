@@ -55,10 +55,16 @@ test("a host keeps its pin of our modules if it could not fetch the new one", ()
   const project = treeOf({ "flake.lock": lock, "hosts/hv1.nix": moduleAt("old") });
   const print = jest.fn();
   expect(renewHostsCommand({ print }, project)).toBe(5);
-  expect(print.mock.calls).toEqual([[expect.stringContaining("hv1.nix keeps its old pin")]]);
+  expect(print.mock.calls).toEqual([
+    [expect.stringContaining("hv1.nix is renewed")],
+    [expect.stringContaining("hv1.nix keeps its old pin")],
+  ]);
   expect(read(project, "hv1")).toBe(
     moduleAt("new", lockedFetcher(lockAt("old"), "pulumi-microvm")),
   );
+  writeFileSync(join(project, "flake.lock"), lockAt("new"));
+  expect(renewHostsCommand({ print }, project)).toBe(0);
+  expect(read(project, "hv1")).toBe(moduleAt("new"));
 });
 
 test("without a lock, nothing changes until it is written", () => {
