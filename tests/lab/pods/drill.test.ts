@@ -290,6 +290,7 @@ test("status and up keep to their numbers of logins and requests", async () => {
   expect(unchanged.requests).toBeLessThan(120);
   // The wait for Flux polls, so the number of repeats depends on the machine.
   expect(push.distinctRequests).toBeLessThan(350);
+  expect(push.requests).toBeLessThan(1500);
 });
 
 soakTest("a guest gets kubectl for one namespace, until the account is deleted", async () => {
