@@ -71,6 +71,9 @@ export const SUITE_OF_GUESTS = newestDirectory === undefined ? [SUITE] : NEWEST;
 
 export const debianRoot = (): Promise<string> => makeDebianRoot("hosts", PACKAGES);
 
+/** With empty caches, the soak builds and tests beside mmdebstrap, which then takes far longer. */
+const ROOT_SECONDS = 1800;
+
 /** A cached root. The first call makes it, from mmdebstrap's default archive. */
 export function makeDebianRoot(machines: string, packages: readonly string[]): Promise<string> {
   const hooks = [hashOfFiles(GUEST), readFileSync(SHAPE, "utf8")];
@@ -78,20 +81,23 @@ export function makeDebianRoot(machines: string, packages: readonly string[]): P
   const path = join(newestDirectory ?? cacheDirectory, `debian-${version}`);
   return makeOnce(path, (partial) =>
     step(`making the ${machines}' Debian root with mmdebstrap (takes 1 to 4 minutes)`, () =>
-      run([
-        "mmdebstrap",
-        "--quiet",
-        "--variant=minbase",
-        `--include=${packages.join(",")}`,
-        // `test:newest` starts no QEMU guest.
-        ...(SUITE_OF_GUESTS === NEWEST
-          ? []
-          : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
-        `--customize-hook=${SHAPE}`,
-        `--customize-hook=${FORGET_IDENTITY}`,
-        ...SUITE_OF_GUESTS,
-        partial,
-      ]).then(() => undefined),
+      run(
+        [
+          "mmdebstrap",
+          "--quiet",
+          "--variant=minbase",
+          `--include=${packages.join(",")}`,
+          // `test:newest` starts no QEMU guest.
+          ...(SUITE_OF_GUESTS === NEWEST
+            ? []
+            : [`--customize-hook=${join(GUEST, "make-boot-files.sh")}`]),
+          `--customize-hook=${SHAPE}`,
+          `--customize-hook=${FORGET_IDENTITY}`,
+          ...SUITE_OF_GUESTS,
+          partial,
+        ],
+        { timeoutSeconds: ROOT_SECONDS },
+      ).then(() => undefined),
     ),
   );
 }
