@@ -8,6 +8,8 @@ import { releasesWith } from "../../releases";
 import { cluster } from "./harness";
 import { BackupNamespace, readFiles, snapshotIds } from "./namespace";
 
+const WITH_K8UP = "8f1316b0";
+
 /** Kubernetes states its times in whole seconds, so some steps must be one apart. */
 const nextSecond = () => pause(1000);
 
@@ -155,28 +157,38 @@ export function testChoiceOfSnapshot() {
     expect(await space.findings()).toBe("");
   });
 
-  test.concurrent.each(releasesWith(REPOSITORIES))(
-    "the backups of %s list, fetch and restore, and the next one builds on them",
-    async (commit, recording) => {
-      const place = join(cluster.directory, commit);
-      const { repository, password } = await unpackRecordedBucket(recording, place);
-      const access = { repository, credentials: { RESTIC_PASSWORD: password } };
-      const space = await BackupNamespace.create("shop", access);
-      await space.run(["pvc", "files", "shop/notes", "-o", join(place, "notes")]);
-      expect(readFiles(join(place, "notes"))).toEqual({ note: "second\n" });
+  // Each recording has the same namespace, so they take turns.
+  test.concurrent(
+    "the backups of each release list, fetch and restore, and get a next one",
+    async () => {
+      const releases = releasesWith(REPOSITORIES);
+      expect(releases.length).toBeGreaterThan(0);
+      for (const [commit, recording] of releases) {
+        const place = join(cluster.directory, commit);
+        const { repository, password } = await unpackRecordedBucket(recording, place);
+        const access = { repository, credentials: { RESTIC_PASSWORD: password } };
+        const space = await BackupNamespace.create("shop", access);
+        await space.run(["pvc", "files", "shop/notes", "-o", join(place, "notes")]);
+        expect(readFiles(join(place, "notes"))).toEqual({ note: "second\n" });
 
-      await space.addUnboundClaim("photos");
-      const refusal = await space.restore("photos", 1);
-      expect(refusal).toMatch(/complete \(other volume 1\)\n.*complete \(other volume 2\)\n/);
-      await space.restore(`photos --snapshot ${snapshotIds(refusal)[0]}`);
-      expect(await space.read("photos")).toEqual({ photo: "former\n" });
+        await space.addUnboundClaim("photos");
+        const refusal = await space.restore("photos", 1);
+        expect(refusal).toMatch(/complete \(other volume 1\)\n.*complete \(other volume 2\)\n/);
+        await space.restore(`photos --snapshot ${snapshotIds(refusal)[0]}`);
+        expect(await space.read("photos")).toEqual({ photo: "former\n" });
 
-      await space.addClaim("notes", { note: "third\n" });
-      await space.run("pvc backup shop/notes");
-      const listed = await space.sh("restic snapshots --json --path=/data/notes");
-      const snapshots = z.array(z.object({ id: z.string(), parent: z.string().optional() }));
-      const [, before, next] = snapshots.parse(JSON.parse(listed));
-      expect(next?.parent).toBe(before?.id ?? "");
+        await space.addClaim("notes", { note: "third\n" });
+        await space.run("pvc backup shop/notes");
+        const listed = await space.sh("restic snapshots --json --path=/data/notes");
+        const snapshots = z.array(z.object({ id: z.string(), parent: z.string().optional() }));
+        const all = snapshots.parse(JSON.parse(listed));
+        expect(all).toHaveLength(3);
+        const [, before, next] = all;
+        // K8up's snapshots name no volume. Ours name the recorded one, and this PVC has another.
+        expect(next?.parent).toBe(commit === WITH_K8UP ? before?.id : undefined);
+
+        for (const claim of ["photos", "notes"]) await space.deleteClaimAndVolume(claim);
+      }
     },
   );
 }

@@ -124,8 +124,7 @@ export class BackupNamespace {
     await soon(`${name} is gone`, async () => !(await getPvc(cluster.objects, this.claim(name))));
   }
 
-  /** Makes the claim again with a new volume, as a new cluster would. The former one is gone. */
-  async replaceClaim(name: string, files: Files = {}) {
+  async deleteClaimAndVolume(name: string) {
     const volume = await this.volumeOf(name);
     await this.deleteClaim(name);
     await cluster.storage.delete(`${PV_API}/${volume}`);
@@ -133,6 +132,11 @@ export class BackupNamespace {
       `${volume} is gone`,
       async () => !(await getPersistentVolume(cluster.objects, volume)),
     );
+  }
+
+  /** Makes the claim again with a new volume, as a new cluster would. The former one is gone. */
+  async replaceClaim(name: string, files: Files = {}) {
+    await this.deleteClaimAndVolume(name);
     return this.addClaim(name, files);
   }
 
