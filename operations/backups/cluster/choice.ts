@@ -12,7 +12,7 @@ import { fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { stackSecrets } from "../../pulumi/config";
 import { withStackCluster } from "../../stack/cluster";
-import { readSiteQuietly, tryLoadSiteModel } from "../../stack/site";
+import { readSiteQuietly, tryFindStackSite } from "../../stack/site";
 import { readStackState } from "../../stack/state";
 import type { StackState } from "../../stack/state";
 import { CliError, EXIT } from "../../terminal/errors";
@@ -92,9 +92,9 @@ async function findBucket(
 ): Promise<BucketAccess | undefined> {
   const { backupRepository: repository, backupCredentials: credentials = {} } = config;
   if (repository) return { repository, credentials };
-  const model =
-    declared === undefined ? await readSiteQuietly(terminal, flags) : tryLoadSiteModel(flags);
-  if (model !== undefined) return readBucketAccess({ model, flags });
+  if (declared === undefined || tryFindStackSite(flags) !== undefined) {
+    return readBucketAccess({ model: await readSiteQuietly(terminal, flags), flags });
+  }
   if (repository === "") throw new Error(BUCKET_IN_TREE);
   return undefined;
 }

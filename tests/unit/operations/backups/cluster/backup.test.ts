@@ -14,7 +14,7 @@ import {
   openRepositoryAt,
   readBucketAccess,
 } from "../../../../../operations/backups/cluster/bucket";
-import { tryLoadSiteModel } from "../../../../../operations/stack/site";
+import { readSiteQuietly, tryFindStackSite } from "../../../../../operations/stack/site";
 import { readStackState } from "../../../../../operations/stack/state";
 import { stackSecrets } from "../../../../../operations/pulumi/config";
 import { listBackups } from "../../../../../observation/backups";
@@ -43,7 +43,10 @@ jest.mock("../../../../../operations/backups/cluster/bucket", () => ({
   openRepositoryAt: jest.fn(),
   readBucketAccess: jest.fn(),
 }));
-jest.mock("../../../../../operations/stack/site", () => ({ tryLoadSiteModel: jest.fn() }));
+jest.mock("../../../../../operations/stack/site", () => ({
+  readSiteQuietly: jest.fn(),
+  tryFindStackSite: jest.fn(),
+}));
 jest.mock("../../../../../provider/backup/backups", () => ({ fetchBackup: jest.fn() }));
 jest.mock("../../../../../observation/backups", () => ({
   ...jest.requireActual<object>("../../../../../observation/backups"),
@@ -306,10 +309,15 @@ describe("without a file and a key", () => {
   const environment = { ...process.env };
   const findStack = jest.fn(() => Promise.resolve({ directory, stack: "prod" }));
 
-  function setUp(ageKey: string, unread = new Map<string, string>(), config = {}): void {
+  function setUp(
+    ageKey: string,
+    unread = new Map<string, string>(),
+    config = {},
+    signal = new AbortController().signal,
+  ): void {
     jest.clearAllMocks();
     const state = { declared: [], config };
-    const context = { signal: new AbortController().signal };
+    const context = { signal };
     jest.mocked(readStackState).mockResolvedValue(state);
     const { file } = backup();
     const backups = [OLDER, NEWEST].map((name) => ({ name, bytes: 1, hosts: ["hv1"] }));
@@ -333,6 +341,9 @@ describe("without a file and a key", () => {
     await withChosenBackup(terminal, choice, (chosen) => backupVerifyCommand(terminal, chosen, {}));
     return printed;
   }
+
+  const dump = (words: string[]) =>
+    writeFileSync(String(words[2]).replace("--target=", ""), readFileSync(at("backup")));
 
   beforeAll(() => Object.assign(process.env, { HOME: directory, XDG_CONFIG_HOME: directory }));
   afterAll(() => {
@@ -358,8 +369,6 @@ describe("without a file and a key", () => {
   test("a backup that only the bucket has is not passed over, and opens by its name", async () => {
     setUp("KEY", new Map(), { backupRepository: "s3:x" });
     const stored = "20261221T030000Z.tar.gz.age";
-    const dump = (words: string[]) =>
-      writeFileSync(String(words[2]).replace("--target=", ""), readFileSync(at("backup")));
     const bucketHas = (name: string) =>
       jest.mocked(openRepositoryAt).mockResolvedValue({
         restic: { require: dump },
@@ -384,22 +393,41 @@ describe("without a file and a key", () => {
       { id: "1", paths: [`/${restored}`], hostname: `uid.${restoredAt}` },
       { id: "2", paths: [`/${replaced}`], hostname: "uid" },
     ];
-    jest.mocked(openRepositoryAt).mockResolvedValue({ snapshots });
+    jest.mocked(openRepositoryAt).mockResolvedValue({ restic: { require: dump }, snapshots });
     const remedy: unknown = expect.stringMatching(`^For the restored .*verify ${restored}`);
     await expect(verify()).rejects.toMatchObject({ remedy });
+    expect(await verify(restored)).toMatch(RegExp(`^${restored} is whole`));
   });
 
   test.each([undefined, ""])(
     "the site file tells of the bucket if the state has %j for it",
     async (backupRepository) => {
       setUp("KEY", new Map(), { backupRepository });
-      jest.mocked(tryLoadSiteModel).mockReturnValueOnce({});
+      jest.mocked(tryFindStackSite).mockReturnValueOnce({});
       jest.mocked(readBucketAccess).mockResolvedValueOnce({ repository: "s3:x" });
       const snapshots = [{ id: "1", paths: ["/20261221T030000Z.tar.gz.age"] }];
       jest.mocked(openRepositoryAt).mockResolvedValue({ snapshots });
       await expect(verify()).rejects.toThrow("only the bucket has the newest backup");
     },
   );
+
+  test("a site file with errors may name a bucket, so the command needs the name", async () => {
+    setUp("KEY");
+    jest.mocked(tryFindStackSite).mockReturnValueOnce({});
+    jest.mocked(readSiteQuietly).mockRejectedValueOnce(new Error("prod.yaml:7: unknown key"));
+    await expect(verify()).rejects.toThrow("not read: the bucket: prod.yaml:7: unknown key");
+    expect(await verify(NEWEST)).toContain("is whole");
+  });
+
+  test("Ctrl-C during the bucket's listing is not taken for a silent bucket", async () => {
+    const cancel = new AbortController();
+    setUp("KEY", new Map(), { backupRepository: "s3:x" }, cancel.signal);
+    jest.mocked(openRepositoryAt).mockImplementation(() => {
+      cancel.abort(new Error("cancelled"));
+      return Promise.reject(new Error("restic was stopped"));
+    });
+    await expect(verify()).rejects.toThrow(/^cancelled$/);
+  });
 
   test("a key in ssh.identityFiles opens a backup", async () => {
     setUp("OTHER", new Map(), { identityFiles: [at("key")] });
