@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CopyStackBackend } from "../../operations/lock/backend";
+import { CopyStackBackend, Locked } from "../../operations/lock/backend";
 import { CopyLeases } from "../../operations/copies/leases";
 import { cancelKilledUpdate } from "../../operations/lock/leftLocks";
 import { runEngine } from "../../operations/pulumi/engine";
@@ -45,6 +45,18 @@ test("the check of the lock changes nothing", async () => {
   await backend.requireIdle("dev-1");
   expect(readFileSync(STATE, "utf8")).toBe(state);
   expect(readdirSync(LOCKS)).toEqual([]);
+});
+
+test("one of several callers creates a stack", async () => {
+  const create = () =>
+    backend.create("dev-2").catch((error: unknown) => {
+      if (error instanceof Locked) return false;
+      throw error;
+    });
+  const created = await Promise.all([create(), create(), create()]);
+  // Pulumi's locks can refuse all who come at the same moment.
+  created.push(await create());
+  expect(created.filter(Boolean)).toHaveLength(1);
 });
 
 test("a stack that cannot be read is an error, and is not created again", async () => {

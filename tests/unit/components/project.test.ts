@@ -1,5 +1,6 @@
 /** Where the program looks for the site file, from the user's project and not from this package. */
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
@@ -7,11 +8,15 @@ import * as settings from "@pulumi/pulumi/runtime/settings";
 import { evaluateSite } from "../../../evaluation/evaluate";
 import { siteArgs } from "../../../components/program";
 import { loadSite, projectDirectory } from "../../../components/project/project";
+import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { confirmationOfPlan } from "../../../operations/plan/confirmation";
+import { writeLossConfirmation } from "../../../operations/pulumi/confirmation";
 import { documented } from "../../troubleshooting";
 
 jest.mock("../../../evaluation/evaluate");
 
 const SITE = "flake: ..\nhypervisors: {}\nvms: {}\n";
+const MOCKS = { newResource: () => ({ id: "x", state: {} }), call: () => ({}) };
 const directory = process.cwd();
 let root: string;
 
@@ -33,11 +38,7 @@ beforeEach(async () => {
   write("Pulumi.yaml", "name: my-site\n");
   write("program/deep/index.js");
   process.chdir(join(root, "program", "deep"));
-  await pulumi.runtime.setMocks(
-    { newResource: () => ({ id: "x", state: {} }), call: () => ({}) },
-    "my-site",
-    "dev",
-  );
+  await pulumi.runtime.setMocks(MOCKS, "my-site", "dev");
   passed.mockReturnValue("rootDirectory");
   configure({});
 });
@@ -102,6 +103,31 @@ describe("the site file", () => {
       join(root, ".site", "dev"),
       join(root, ".site", "dev-sites-eu-dev.yaml"),
     ]);
+  });
+
+  test("is refused in an up if it has changed since the confirmed plan", async () => {
+    const built = { version: 1 as const, machines: {}, hypervisors: {}, warnings: [] };
+    jest.mocked(evaluateSite).mockResolvedValue(built);
+    const runProgram = async (isPreview: boolean) => {
+      await pulumi.runtime.setMocks(MOCKS, "my-site", "dev", isPreview);
+      return siteArgs();
+    };
+    const notices = join(root, "notices");
+    const environment = jest.replaceProperty(process, "env", {
+      ...process.env,
+      [NOTICES_FILE_ENV]: notices,
+    });
+    try {
+      write("stacks/dev.yaml", SITE);
+      await runProgram(true);
+      const confirmation = confirmationOfPlan([], readFileSync(notices, "utf8"));
+      Object.assign(process.env, writeLossConfirmation(root, confirmation));
+      await runProgram(false);
+      write("stacks/dev.yaml", `${SITE}onDestroy: erase\n`);
+      await expect(runProgram(false)).rejects.toThrow("changed since the plan: the site file;");
+    } finally {
+      environment.restore();
+    }
   });
 
   test("is missing: the error names the files of other stacks, and what to do", () => {

@@ -1,7 +1,9 @@
 /** A site registers its VMs after the engine has reported the result of all closures. */
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
+import { sha256 } from "../../../base/hash";
 import { awaitRegistrations } from "../../../components/sdk/registration";
+import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../../contract/copies";
 import { siteFilesForNix } from "../../../site/siteJson";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
@@ -129,6 +131,23 @@ test.each([undefined, false, true])("cluster.retainVolumes: %s", async (value) =
   expect(awaited.filter((urn) => urn.includes("K0sNode"))).toHaveLength(
     retainVolumes ? namesOf(requests, "microvm:index:K0sNode").length : 0,
   );
+});
+
+test("each hypervisor of a copy gets its lease", async () => {
+  const leaseExpires = "2999-01-01T00:00:00Z";
+  const environment = jest.replaceProperty(process, "env", {
+    ...process.env,
+    [COPY_HOLDER_ENV]: "pr-17",
+    [COPY_EXPIRES_ENV]: leaseExpires,
+  });
+  const { requests } = await registerAll({ ...model, copy: { of: "dev", number: 1 } }).finally(() =>
+    environment.restore(),
+  );
+  const inputs = requests
+    .filter((one) => one.getType() === "microvm:index:Hypervisor")
+    .map((one) => one.getObject()?.toJavaScript());
+  const lease = { copyOf: "dev", leaseHolderSha256: sha256("pr-17"), leaseExpires };
+  expect(inputs).toMatchObject([lease, lease]);
 });
 
 class Thing extends pulumi.CustomResource {

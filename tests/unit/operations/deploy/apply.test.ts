@@ -31,6 +31,16 @@ describe("apply", () => {
     expect(out).toMatch(/\nfailed MicroVm kw1: no space$/);
   });
 
+  test("ends with code 4 if the up refuses a loss that the plan did not show", async () => {
+    await review();
+    const notice = { kind: "failure", urn: "", host: "", cause: "unconfirmed", what: "kw1 stays" };
+    const report = `echo '${JSON.stringify(notice)}' >"$${NOTICES_FILE_ENV}"`;
+    writeFileSync(place("before"), `[ $1 != up ] || ${report}`);
+    writeFileSync(place("failed-up"), logOf(said("error", "kw1 stays"), END));
+    expect((await run("apply")).code).toBe(4);
+    expect(ups()).toHaveLength(1);
+  });
+
   test("stops if it is another one, and says what changed", async () => {
     await review();
     const volume = step("Volume", "kw1-var", { op: "delete", old: { vm: "kw1" }, new: null });

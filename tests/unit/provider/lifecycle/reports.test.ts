@@ -11,6 +11,7 @@ import { contextOf } from "../context";
 
 const LINES = ["hostname\th", "clock\t1", "memory-kib\t1", "disk-free-kib\t1", "probed"];
 const FACTS = parseHostFacts("h", [`machine-id\t${"0".repeat(32)}`, ...LINES], 1);
+const IMAGE_LINES = ["image\t/i\t1048576\t0", "identity\t/i\t1:2:3\t4"];
 const urn = (type: string, name: string): string =>
   `urn:pulumi:s::p::a:b:C$microvm:index:${type}::${name}`;
 
@@ -123,6 +124,20 @@ test.each([
     expect(lines.join()).toContain(`h: the image /i of kw1.var ${fate}`);
   },
 );
+
+test.each([
+  ["delete", [{ kind: "image", urn: "u", identity: "1:2:3" }]],
+  ["retain", []],
+])("a refresh of a volume with onDelete %s reports which file would go", async (onDelete, all) => {
+  const notice = jest.fn<undefined, [{ kind: string }]>();
+  const context = contextOf("u", { notice });
+  const facts = parseHostFacts("h", [`machine-id\t${"0".repeat(32)}`, ...LINES, ...IMAGE_LINES], 1);
+  jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(facts);
+  const inputs = { host: "h", machineId: "0".repeat(32), vm: "kw1", name: "var", image: "/i" };
+  const volume = { ...inputs, sizeMiB: 1, label: "l", onDelete };
+  await withPulumiLifecycle(volumeResource).read(context, "h/kw1.var", volume, {});
+  expect(notice.mock.calls.flat().filter(({ kind }) => kind === "image")).toEqual(all);
+});
 
 test("a destroy does not call an image kept, because the hypervisor may erase it", async () => {
   const lines: string[] = [];

@@ -1,5 +1,6 @@
 /** A member whose join or change was interrupted: the state has it, and the next run ends it. */
 import { ok } from "node:assert";
+import { setImmediate } from "node:timers/promises";
 import { InitFailed, ProviderError } from "../../../../../base/errors";
 import { MemberRollout } from "../../../../../provider/rollout/rollout";
 import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
@@ -93,6 +94,20 @@ test("an interrupted join goes on before another controller joins", async () => 
     node.update(context, { state, inputs: kc5 }, kc5, false),
   ]);
   expect(order).toEqual(["kc5", "kc4"]);
+});
+
+test("controllers join one at a time", async () => {
+  const steps: string[] = [];
+  jest.mocked(joinCluster).mockImplementation(async ({ wanted: { name } }: ClusterJoinTask) => {
+    steps.push(`${name} begins`);
+    await setImmediate();
+    steps.push(`${name} ends`);
+    throw new ProviderError("checks", `${name}: refused`);
+  });
+  const create = (name: string) =>
+    node.create(context, toPropertyMap(wantedOf(name, { role: "controller" })), false);
+  await Promise.allSettled(["kc4", "kc5"].map(create));
+  expect(steps).toEqual(["kc4 begins", "kc4 ends", "kc5 begins", "kc5 ends"]);
 });
 
 test("the founder is recorded without a turn among the controllers", async () => {
