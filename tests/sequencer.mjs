@@ -4,13 +4,9 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
 /**
  * The order of the long scenarios of `test:lab`. ~/.cache/pulumi-microvm/tests-*.json has their
  * durations. The longest start early and the shortest last, so that no processor idles at the end.
- * Files with a cluster alternate with the others, because API servers also work while they wait.
  */
 const LONGEST = [
   "pods/drill",
-  "cli/copies",
-  "clusters/quorum",
-  "cli/confirmations",
   "guides/firstCluster",
   "hosts/firstSwitch",
   "pulumi/releases",

@@ -7,15 +7,10 @@ export const SCENARIOS_IN_CI = [
   "pods/drill",
   // The README, from `init` to a cluster.
   "guides/firstCluster",
-  // Three controllers with real etcd join, change in turn, and leave.
-  "clusters/quorum",
   // A plain NixOS becomes a hypervisor.
   "hosts/firstSwitch",
   // The last release, and `restore`.
   "pulumi/releases",
-  // One path through each command that deletes.
-  "cli/confirmations",
-  "cli/copies",
   // A real kernel grows a disk, and writes its data at a shutdown.
   "vms/qemu",
   // No secret is in a process, a log or a file. The drill searches those of a cluster.

@@ -61,6 +61,13 @@ const PROCESSES: Tests = {
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
+/** The drill takes as long as all others together, and a third lab would only slow it down. */
+const LABS_IN_CI: Tests = {
+  ...LABS,
+  workers: 2,
+  options: ["--runTestsByPath", ...SCENARIOS_IN_CI],
+};
+
 /** QUICK with the slow files, and PROCESSES, as the soak runs them beside the contract suites. */
 const OTHERS: readonly Tests[] = [
   { ...QUICK, name: "others", workers: 2, options: [memoryLimit(600)] },
@@ -230,13 +237,14 @@ const inTests = join(stateDirectory, "in-tests");
  * `checks`, which they would slow down.
  */
 async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> {
-  const isSoak = choice.env["TEST_SOAK"] === "1";
+  const scenarios = choice.env["TEST_SOAK"] === "1" ? LABS : LABS_IN_CI;
   const isKept = HOSTS.every((host) => isUp(host)) && !existsSync(inTests);
-  const labs = labDirectories(LABS.workers).map((directory, index) => ({
+  const all = labDirectories(LABS.workers).map((directory, index) => ({
     PULUMI_MICROVM_LAB_DIR: directory,
     PULUMI_MICROVM_LAB_STACK: stackOfLab(index + 1),
   }));
-  const ours = isKept ? labs.slice(1) : labs;
+  const labs = all.slice(0, scenarios.workers);
+  const ours = isKept ? all.slice(1) : all;
   try {
     const left = ours.filter((one) => existsSync(one.PULUMI_MICROVM_LAB_DIR));
     if (left.length > 0) say("tests: removing labs that an earlier run has left");
@@ -252,12 +260,7 @@ async function inLabs(choice: Choice, checks: Promise<Result>): Promise<Result> 
       TEST_LAB_NAMES: directories.map(labNameFor).join(" "),
     };
     const tests = [
-      {
-        ...LABS,
-        options: isSoak ? [] : ["--runTestsByPath", ...SCENARIOS_IN_CI],
-        prepare: hostsUp,
-        cleanUp: () => labCommand(["down"], ours),
-      },
+      { ...scenarios, prepare: hostsUp, cleanUp: () => labCommand(["down"], ours) },
       { ...PROGRAMS, prepare: () => after(checks) },
     ];
     return await runTests(tests, { ...choice, env }, async () => {

@@ -21,7 +21,7 @@ import {
   Result,
   SupportsFeatureResponse,
 } from "@pulumi/pulumi/proto/resource_pb";
-import { byName } from "../selection";
+import { byName, soakTest } from "../selection";
 import { useInstallation } from "./installation";
 
 const installed = useInstallation();
@@ -166,7 +166,7 @@ async function runInline(program: string): Promise<string> {
   return stdout;
 }
 
-test("its error contains the whole stack trace, with the right paths of the SDK", async () => {
+soakTest("its error contains the whole stack trace, with the right paths of the SDK", async () => {
   await run(
     `
     require(${JSON.stringify(join(installed, "bin", "components", "sdk", "diagnostics.js"))});

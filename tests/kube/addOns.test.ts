@@ -2,7 +2,7 @@
 import { stringify } from "yaml";
 import { ensureAddOn } from "../../lab/kubernetes/ensure";
 import { followProcedure, followRemedy } from "../remedies/follow";
-import { soakTest } from "../selection";
+import { soakDescribe, soakTest } from "../selection";
 import { MONITOR, serveCharts } from "./addOns/charts";
 import { startHarness } from "./addOns/harness";
 import type { Harness, Site } from "./addOns/harness";
@@ -48,7 +48,7 @@ describe("Gitea's claim", () => {
   };
   afterEach(() => harness.stack.destroy());
 
-  test("names the class of OpenEBS, which need not be a default one", async () => {
+  soakTest("names the class of OpenEBS, which need not be a default one", async () => {
     await followProcedure(harness.operator, [{ seeds: { openebs: openebs(), gitea: gitea("a") } }]);
     expect(await classIn("a")).toBe("openebs-hostpath");
   });
@@ -82,7 +82,7 @@ describe("Gitea's claim", () => {
   });
 });
 
-describe("Rook", () => {
+soakDescribe("Rook", () => {
   const rook = (version: string, names = ["rook-ceph", "rook-ceph-cluster"]): Site => ({
     seeds: { rookCeph: { releases: names.map((name) => ({ chart: chart(name, version) })) } },
   });
@@ -158,15 +158,18 @@ describe("Cilium with a ServiceMonitor", () => {
       kubectl delete --ignore-not-found crd servicemonitors.${MONITOR.group}`);
   });
 
-  test("is installed without it, which the preview says with or without a cluster", async () => {
-    const site = ofTree("e");
-    for (const said of [await harness.previewWithoutCluster(site), await harness.preview(site)]) {
-      expect(said).toContain(`${LACKS}.\n  Flux adds them`);
-      expect(said).not.toMatch(/restart|\+ ServiceMonitor/);
-    }
-    await followProcedure(harness.operator, [site]);
-    expect(await get("-n e daemonsets", "..metadata.name")).toBe("e");
-  });
+  soakTest(
+    "is installed without it, which the preview says with or without a cluster",
+    async () => {
+      const site = ofTree("e");
+      for (const said of [await harness.previewWithoutCluster(site), await harness.preview(site)]) {
+        expect(said).toContain(`${LACKS}.\n  Flux adds them`);
+        expect(said).not.toMatch(/restart|\+ ServiceMonitor/);
+      }
+      await followProcedure(harness.operator, [site]);
+      expect(await get("-n e daemonsets", "..metadata.name")).toBe("e");
+    },
+  );
 
   soakTest("names the pods that restart for first values, or when the kind exists", async () => {
     const site = ofTree("f", { note: "later", adapts: true }, FIRST);

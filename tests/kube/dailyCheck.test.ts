@@ -10,10 +10,10 @@ import { retentionSchema } from "../../contract/backups";
 import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
 import { hoursAgo, snapshotsOf } from "../unit/clients/backups/bucket";
 import { IDENTITY, VOLUME, checkedSite } from "../unit/provider/agent/checkedSite";
+import { createEmptyRepository } from "./emptyRepository";
 
 const scratch = fs.mkdtempSync(join(tmpdir(), "check-"));
-const repository = join(scratch, "pvcs");
-const credentials = { RESTIC_PASSWORD: "test" };
+const { repository, credentials } = createEmptyRepository(join(scratch, "pvcs"));
 afterAll(() => fs.rmSync(scratch, { recursive: true }));
 
 function store(restic: Restic, host: string, path: string, time: string, tags: string[] = []) {
@@ -28,7 +28,7 @@ test("it waits for a backup's lock, prunes both repositories, and finds damage",
   const { signal } = new AbortController();
   const restic = new Restic({ repository, credentials }, { scratch, signal });
   const ofCluster = restic.beside(".cluster");
-  await Promise.all([restic, ofCluster].map((one) => one.require(["init"])));
+  await ofCluster.require(["init"]);
   for (const time of [hoursAgo(50), hoursAgo(1)]) {
     await store(ofCluster, IDENTITY, "backup", time, ["kc1@5"]);
     for (const { paths, tags } of snapshotsOf({ time, volume: VOLUME })) {

@@ -107,7 +107,7 @@ async function converge(program: Program): Promise<void> {
 describe("a release of Pulumi", () => {
   beforeAll(() => converge(seed("a")));
 
-  test("gets its missing objects back as they were, without a new revision", async () => {
+  soakTest("gets its missing objects back as they were, without a new revision", async () => {
     const all = "deploy/web ds/agent cm/web secret/web clusterrole/web:a";
     // `..` visits the keys of an object in a random order. The lab writes each status as "unknown".
     const fields =

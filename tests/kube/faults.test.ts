@@ -250,7 +250,7 @@ describe("pods that do not run", () => {
     expect(await again(name, error, news)).toMatchObject({ status: "deployed", revision: 1 });
   });
 
-  test("a hook outlasts the time limit during a pull, until the pull fails", async () => {
+  soakTest("a hook outlasts the time limit during a pull, until the pull fails", async () => {
     await makeNamespace("t");
     const creating = { ...pulling, state: { waiting: { reason: "ContainerCreating" } } };
     await makePod("t", { containerStatuses: [creating] }, { nodeName: "kw1" });

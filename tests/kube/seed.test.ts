@@ -107,7 +107,7 @@ test("a release that was killed half-way is unlocked and upgraded", async () => 
   });
 });
 
-test("a release that failed is recorded, and upgraded by the next run", async () => {
+soakTest("a release that failed is recorded, and upgraded by the next run", async () => {
   const error = await failed(seeds.create("f", seeds.wanted("f", {}, { refused: "NO_NAME" })));
   expect(error.message).toContain("NO_NAME");
   if (!(error instanceof InitFailed)) throw new Error("nothing was recorded");

@@ -9,6 +9,7 @@ import { evaluateForPulumi } from "../../components/inputs";
 import type { RunShell } from "../../evaluation/nix";
 import { plainLabModel } from "../siteFiles";
 import type { SiteModel, SystemModel } from "../../site/model";
+import { soakTest } from "../selection";
 import { Workplace, flakeText, run } from "./flakes";
 
 const lab = plainLabModel();
@@ -196,7 +197,7 @@ describe("a cached evaluation", () => {
     expect(left).not.toContain("32.json");
   });
 
-  test("is optional: a cache directory that is not writable causes no failure", async () => {
+  soakTest("is optional: a cache directory that is not writable causes no failure", async () => {
     mkdirSync(dirname(at.cache), { recursive: true });
     writeFileSync(at.cache, "a file where the directory would be");
     expect(await processesOf()).toEqual(ANEW);
@@ -205,22 +206,25 @@ describe("a cached evaluation", () => {
   });
 });
 
-test("a long evaluation shows which systems are done, and which came from the cache", async () => {
-  await collected((await evaluated())["kw1"]?.toplevel.drvPath ?? "");
-  const lines: string[] = [];
-  let onShown = (): void => undefined;
-  const shown = new Promise<void>((resolve) => (onShown = resolve));
-  const progress = (text: string): void => {
-    lines.push(text);
-    onShown();
-  };
-  const slow: RunShell = (text, environment) => shown.then(() => run(text, environment));
-  await evaluateForPulumi(model, at.site, slow, run, { progress, note: () => undefined });
-  expect(lines).toEqual([
-    "2 of 3 systems done; from the cache: kc1, kw2",
-    "3 of 3 systems done; evaluated: kw1; from the cache: kc1, kw2",
-  ]);
-});
+soakTest(
+  "a long evaluation shows which systems are done, and which came from the cache",
+  async () => {
+    await collected((await evaluated())["kw1"]?.toplevel.drvPath ?? "");
+    const lines: string[] = [];
+    let onShown = (): void => undefined;
+    const shown = new Promise<void>((resolve) => (onShown = resolve));
+    const progress = (text: string): void => {
+      lines.push(text);
+      onShown();
+    };
+    const slow: RunShell = (text, environment) => shown.then(() => run(text, environment));
+    await evaluateForPulumi(model, at.site, slow, run, { progress, note: () => undefined });
+    expect(lines).toEqual([
+      "2 of 3 systems done; from the cache: kc1, kw2",
+      "3 of 3 systems done; evaluated: kw1; from the cache: kc1, kw2",
+    ]);
+  },
+);
 
 describe("the warnings of an evaluation that succeeds", () => {
   /** kw1 as NixOS has it: the warning is in the output, and Nix prints it without the name. */

@@ -58,11 +58,14 @@ test("mkSite reads the directory with which the flake has replaced that of the s
   await expectNote(WHOLE_SITE);
 });
 
-test("a system that fails only with the recorder is evaluated plainly, and not kept", async () => {
-  repository.workersRead('if inputs.site ? unsealed then throw "recorded" else 1');
-  await expectNote(/^the cache of evaluations is off: .*\(recorded\)$/);
-  expect((await repository.pass()).evaluated).toEqual(["hv1", "kw1", "kw2"]);
-});
+soakTest(
+  "a system that fails only with the recorder is evaluated plainly, and not kept",
+  async () => {
+    repository.workersRead('if inputs.site ? unsealed then throw "recorded" else 1');
+    await expectNote(/^the cache of evaluations is off: .*\(recorded\)$/);
+    expect((await repository.pass()).evaluated).toEqual(["hv1", "kw1", "kw2"]);
+  },
+);
 
 test("an evaluation that a setting makes impure is not kept", async () => {
   process.env["NIX_CONFIG"] = "accept-flake-config = true";
@@ -71,7 +74,7 @@ test("an evaluation that a setting makes impure is not kept", async () => {
   await expectNote(/^the cache of evaluations is off: .*not pure/);
 });
 
-test("a relative input is left to Nix until the remedy has locked it", async () => {
+soakTest("a relative input is left to Nix until the remedy has locked it", async () => {
   repository.write("tool/flake.nix", "{ outputs = _: { }; }");
   repository.replace("flake.nix", "site.flake", 'tool.url = "path:./tool"; site.flake');
   repository.workersRead("builtins.attrNames inputs.tool");

@@ -82,21 +82,24 @@ function useMkFlake(): void {
   repository.replace("flake.nix", /};\n}\n$/, "}; });\n}\n");
 }
 
-test("further inputs cost no evaluation, also if they follow the flake or the site", async () => {
-  addHelpers();
-  repository.write("secrets.yaml", "one");
-  repository.write("gitops/edited.yaml", "");
-  workersRead("inputs.helpers.secret ../secrets.yaml");
-  expect(await repository.pass()).toMatchObject({ evaluated: ALL, processes: 1, notes: [] });
-  repository.write("README.md", undefined);
-  for (const name of ["new", "edited"]) repository.write(`gitops/${name}.yaml`, name);
-  repository.commit();
-  expect((await repository.pass()).processes).toBe(0);
-  addMemory("kw1");
-  expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], processes: 1 });
-});
+soakTest(
+  "further inputs cost no evaluation, also if they follow the flake or the site",
+  async () => {
+    addHelpers();
+    repository.write("secrets.yaml", "one");
+    repository.write("gitops/edited.yaml", "");
+    workersRead("inputs.helpers.secret ../secrets.yaml");
+    expect(await repository.pass()).toMatchObject({ evaluated: ALL, processes: 1, notes: [] });
+    repository.write("README.md", undefined);
+    for (const name of ["new", "edited"]) repository.write(`gitops/${name}.yaml`, name);
+    repository.commit();
+    expect((await repository.pass()).processes).toBe(0);
+    addMemory("kw1");
+    expect(await repository.checkedPass()).toMatchObject({ evaluated: ["kw1"], processes: 1 });
+  },
+);
 
-test("the warning of a shared value stays until no system uses the value", async () => {
+soakTest("the warning of a shared value stays until no system uses the value", async () => {
   repository.write("old.nix", 'builtins.warn "deprecated" 1');
   for (const name of ["kc1", "kw1"]) {
     repository.write(`${name}.nix`, "{ facts.a = import ./old.nix; }");
@@ -109,12 +112,15 @@ test("the warning of a shared value stays until no system uses the value", async
   expect((await repository.pass()).output.warnings).toEqual([]);
 });
 
-test("a misspelled option in a shared module takes one evaluation, and a plain one", async () => {
-  repository.write("modules/worker.nix", "{ fatcs.a = 1; }");
-  const counted = jest.fn(run);
-  await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
-  expect(counted).toHaveBeenCalledTimes(2);
-});
+soakTest(
+  "a misspelled option in a shared module takes one evaluation, and a plain one",
+  async () => {
+    repository.write("modules/worker.nix", "{ fatcs.a = 1; }");
+    const counted = jest.fn(run);
+    await expect(repository.pass(counted)).rejects.toThrow(/machines\.kw1: .*fatcs/s);
+    expect(counted).toHaveBeenCalledTimes(2);
+  },
+);
 
 /** The edit changes a system, although no path names its file. */
 async function expectNoticed(file: string, text: string): Promise<void> {
@@ -138,14 +144,14 @@ test("a VM's own module counts for other systems that import it", async () => {
   await expectNoticed("kc1.nix", "{ facts.port = 2; }");
 });
 
-test("a warning follows the state of the tree", async () => {
+soakTest("a warning follows the state of the tree", async () => {
   const warnings = 'if inputs.self ? ${"dirty" + "Rev"} then [ "dirty" ] else [ ]';
   repository.write("modules/worker.nix", `{ inputs, ... }: { warnings = ${warnings}; }`);
   repository.commit();
   await expectNoticed("README.md", "edited");
 });
 
-test("a flake with the usual habits evaluates only what an edit concerns", async () => {
+soakTest("a flake with the usual habits evaluates only what an edit concerns", async () => {
   repository.addInput("sops", '{ outputs = _: { hash = builtins.hashFile "sha256"; }; }');
   repository.replace("flake.nix", "devShells =", "nixosModules.base = ./base.nix; devShells =");
   repository.write("base.nix", '{ facts.base = { rev = "v1"; file = ./common.yaml; }; }');
@@ -180,7 +186,7 @@ test("a file that one VM reads evaluates later systems too, once and with a note
   expect(await edited("three")).toMatchObject({ evaluated: ["kw1"], notes: [] });
 });
 
-test("the note for a new VM with its own module has the cause, and no advice", async () => {
+soakTest("the note for a new VM with its own module has the cause, and no advice", async () => {
   await repository.pass();
   repository.write("kw2.nix", "{ facts.a = 1; }");
   repository.replace("flake.nix", "hosts =", "machines.kw2 = ./kw2.nix; hosts =");
@@ -190,7 +196,7 @@ test("the note for a new VM with its own module has the cause, and no advice", a
 });
 
 describe("self", () => {
-  test("costs one evaluation of the first uncommitted edit, with a note", async () => {
+  soakTest("costs one evaluation of the first uncommitted edit, with a note", async () => {
     repository.replace("flake.nix", "./modules/all.nix", "inputs.self.nixosModules.base");
     repository.replace("flake.nix", "devShells =", "nixosModules.base = { }; devShells =");
     repository.commit();
@@ -204,7 +210,7 @@ describe("self", () => {
     expect(await edited("two")).toMatchObject({ evaluated: ["kw1"], notes: [] });
   });
 
-  test("as a path names its derivation, and the remedy works", async () => {
+  soakTest("as a path names its derivation, and the remedy works", async () => {
     repository.replace("flake.nix", "inherit inputs", "inherit (inputs) self; inherit inputs");
     repository.write("modules/worker.nix", '{ self, ... }:\n{ facts.a = self + "/README.md"; }');
     const { notes } = await repository.checkedPass();
@@ -218,7 +224,7 @@ describe("self", () => {
     expect((await repository.pass()).processes).toBe(0);
   });
 
-  test("has no revision in a commit, and the remedy of that error works", async () => {
+  soakTest("has no revision in a commit, and the remedy of that error works", async () => {
     workersRead("let inherit (inputs) self; in self.rev or self.dirtyRev");
     repository.commit();
     const error = await repository.pass().then(() => "", String);

@@ -70,7 +70,7 @@ describe("the template", () => {
     },
   );
 
-  test("evaluates a copy once, and its VM again for an edit of its own module", async () => {
+  soakTest("evaluates a copy once, and its VM again for an edit of its own module", async () => {
     repository.replace("flake.nix", "hosts =", "machines.kw2 = ./kw2.nix; hosts =");
     repository.write("kw2.nix", "{ }");
     const { model } = repository;
@@ -134,18 +134,21 @@ describe("the template", () => {
     },
   );
 
-  test("names the VM of an error, with the user's own file, and keeps earlier ones", async () => {
-    repository.passInputs();
-    workersRead('if machine.name == "kw2" then throw "no such disk" else 1');
-    const failure = String(await repository.pass().catch((error: unknown) => error));
-    expect(failure).toMatch(/machines\.kw2: .*modules\/worker\.nix:3.*error: no such disk/s);
-    expect(failure).not.toMatch(/machines\.kw1|trace: |evaluating file/);
-    const { model } = repository;
-    repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
-    expect(await evaluated()).toEqual(["hv1"]);
-  });
+  soakTest(
+    "names the VM of an error, with the user's own file, and keeps earlier ones",
+    async () => {
+      repository.passInputs();
+      workersRead('if machine.name == "kw2" then throw "no such disk" else 1');
+      const failure = String(await repository.pass().catch((error: unknown) => error));
+      expect(failure).toMatch(/machines\.kw2: .*modules\/worker\.nix:3.*error: no such disk/s);
+      expect(failure).not.toMatch(/machines\.kw1|trace: |evaluating file/);
+      const { model } = repository;
+      repository.model = { ...model, vms: model.vms.filter(({ name }) => name !== "kw2") };
+      expect(await evaluated()).toEqual(["hv1"]);
+    },
+  );
 
-  test("works with a copy of this package in the repository", async () => {
+  soakTest("works with a copy of this package in the repository", async () => {
     repository.vendor();
     expect(await repository.checkedPass()).toMatchObject({ evaluated: ALL, notes: [] });
     addMemory("kw1");

@@ -42,7 +42,7 @@ test.each<OtherNix>(["Nix 2.35", "Determinate Nix", "Lix"])(
   },
 );
 
-test("the cache works with TMPDIR and the flake behind a link, as on macOS", async () => {
+soakTest("the cache works with TMPDIR and the flake behind a link, as on macOS", async () => {
   const link = join(repository.at.directory, "link");
   symlinkSync(".", link);
   jest.spyOn(os, "tmpdir").mockReturnValue(link);

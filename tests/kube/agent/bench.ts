@@ -9,6 +9,7 @@ import { captureMoment } from "../../../provider/agent/moment/capture";
 import type { CaptureJob, ResticPass } from "../../../provider/agent/moment/capture";
 import { saveFiles } from "../../../provider/agent/pass";
 import { fillDirectory } from "../../../provider/agent/restore";
+import { createEmptyRepository } from "../emptyRepository";
 
 export const sh = (script: string, cwd: string) =>
   execFileSync("bash", ["-ec", script], { cwd, encoding: "latin1" });
@@ -36,16 +37,9 @@ export function useAgentBench() {
   const top = mkdtempSync(join(tmpdir(), "pulumi-microvm-agent-"));
   const mounts: string[] = [];
   const { signal } = new AbortController();
-  const repository = join(top, "empty");
-  const open = (address: string) =>
-    new Restic(
-      { repository: address, credentials: { RESTIC_PASSWORD: "test" } },
-      { scratch: mkdtempSync(join(top, "scratch-")), signal },
-    );
 
   beforeAll(async () => {
     process.env["PATH"] = [await ensureRestic(), path].join(delimiter);
-    await open(repository).require(["init"]);
   }, 600_000);
   afterAll(() => {
     process.env["PATH"] = path;
@@ -58,11 +52,14 @@ export function useAgentBench() {
     const own = mkdtempSync(join(top, "test-"));
     const disk = join(own, "disk");
     const volume = join(disk, "volume");
-    sh(`mkdir disk; cp -a ${repository} repository; ${mount ?? ""}`, own);
+    sh(`mkdir disk; ${mount ?? ""}`, own);
     if (mount !== undefined) mounts.push(disk);
     mkdirSync(volume);
     sh(files, volume);
-    const restic = open(join(own, "repository"));
+    const restic = new Restic(createEmptyRepository(join(own, "repository")), {
+      scratch: mkdtempSync(join(top, "scratch-")),
+      signal,
+    });
     const worker = { restic, node: "kw1", runDirectory: own, signal, status: jest.fn() };
 
     async function backUp({ excludes = [], ...script }: Script = {}) {

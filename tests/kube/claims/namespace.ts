@@ -1,5 +1,5 @@
 /** The namespace of one test, and a repository that only this test uses. */
-import { cpSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { readBackupSettings } from "../../../clients/backups/installation";
 import { judgeClaimBackups } from "../../../clients/backups/judge";
@@ -16,24 +16,15 @@ import {
 import { withoutCommandMarks } from "../../../contract/commands";
 import { helmMerge } from "../../../contract/json";
 import type { JsonMap } from "../../../contract/json";
-import { checkout } from "../../../lab/paths";
 import { listBucketSnapshots } from "../../../observation/backupAgent";
 import type { BackupAgents } from "../../../observation/backupAgent";
 import { explainCheckFaults } from "../../../operations/status/findings/backupFaults";
 import { run } from "../../../support/command";
+import { createEmptyRepository } from "../emptyRepository";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { cluster } from "./harness";
 
-/** It is empty, and its key takes no time to derive. */
-const REPOSITORY = join(checkout, "tests", "fixtures", "claim-backups", "repository");
-
 export type Files = Record<string, string>;
-
-function makeRepository(name: string): BucketAccess {
-  const repository = join(cluster.directory, "bucket", name);
-  cpSync(REPOSITORY, repository, { recursive: true });
-  return { repository, credentials: { RESTIC_PASSWORD: "tests" } };
-}
 
 export function readFiles(directory: string): Files {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true })
@@ -49,7 +40,7 @@ export class BackupNamespace {
 
   constructor(
     readonly name: string,
-    readonly access = makeRepository(name),
+    readonly access: BucketAccess = createEmptyRepository(join(cluster.directory, "bucket", name)),
   ) {
     this.agents = cluster.agentsFor(access);
   }

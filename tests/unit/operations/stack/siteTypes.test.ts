@@ -2,6 +2,7 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname } from "node:path";
 import { place, run, ups, useStandIns } from "../../cli/standIns";
+import { soakTest } from "../../../selection";
 
 useStandIns();
 
@@ -54,42 +55,46 @@ test("a misspelled member fails validate, and runs warn of it, with one compilat
   expect(mended.out).toMatch(/^warning: .*shared.ts:1:36: TS2322: .*\n.*no errors$/);
 }, 120_000);
 
-test("only reads fail, with the paths and declarations of a project in CommonJS", async () => {
-  const compilerOptions = {
-    module: "commonjs",
-    target: "es2016",
-    strict: true,
-    composite: true,
-    paths: { "@/*": ["./*"] },
-  };
-  put("base.json", JSON.stringify({ compilerOptions }));
-  put("tsconfig.json", '{ "extends": "./base" }');
-  put("types/own.d.ts", "interface Math { own?: number }");
-  put("other.ts", "Math.notImported;");
-  const reads = [
-    "shared.db;",
-    'shared["other"];',
-    "const { a = 1 } = shared;",
-    "shared?.b === 1;",
-    "Object()[shared.name] = 1;",
-    "Math.later;",
-  ];
-  const writes = ["shared.dbs.a = 1;", 'shared.dbs["b"] = 1;', 'shared["dbs"]["c"] = 1;'];
-  const valid = ['import * as shared from "@/shared";', "export default await [Math.own].at(0);"];
-  put("stacks/prod.ts", [...reads, ...writes, ...valid].join("\n"));
-  expect(JSON.parse((await validate("--json")).out)).toMatchObject({
-    errors: reads.map((_, index) => ({ line: index + 1 })),
-    warnings: [7, 8, 9].map((line) => ({ message: expect.stringContaining(`prod.ts:${line}:`) })),
-  });
+soakTest(
+  "only reads fail, with the paths and declarations of a project in CommonJS",
+  async () => {
+    const compilerOptions = {
+      module: "commonjs",
+      target: "es2016",
+      strict: true,
+      composite: true,
+      paths: { "@/*": ["./*"] },
+    };
+    put("base.json", JSON.stringify({ compilerOptions }));
+    put("tsconfig.json", '{ "extends": "./base" }');
+    put("types/own.d.ts", "interface Math { own?: number }");
+    put("other.ts", "Math.notImported;");
+    const reads = [
+      "shared.db;",
+      'shared["other"];',
+      "const { a = 1 } = shared;",
+      "shared?.b === 1;",
+      "Object()[shared.name] = 1;",
+      "Math.later;",
+    ];
+    const writes = ["shared.dbs.a = 1;", 'shared.dbs["b"] = 1;', 'shared["dbs"]["c"] = 1;'];
+    const valid = ['import * as shared from "@/shared";', "export default await [Math.own].at(0);"];
+    put("stacks/prod.ts", [...reads, ...writes, ...valid].join("\n"));
+    expect(JSON.parse((await validate("--json")).out)).toMatchObject({
+      errors: reads.map((_, index) => ({ line: index + 1 })),
+      warnings: [7, 8, 9].map((line) => ({ message: expect.stringContaining(`prod.ts:${line}:`) })),
+    });
 
-  put("types/later.d.ts", "interface Math { later?: number }");
-  expect(JSON.parse((await validate("--json")).out)).toMatchObject({
-    errors: reads.slice(0, -1).map((_, index) => ({ line: index + 1 })),
-  });
+    put("types/later.d.ts", "interface Math { later?: number }");
+    expect(JSON.parse((await validate("--json")).out)).toMatchObject({
+      errors: reads.slice(0, -1).map((_, index) => ({ line: index + 1 })),
+    });
 
-  put("base.json", '{ "compilerOptions": { "strictly": true } }');
-  expect((await validate()).out).toMatch(/^warning: the types of .* are not checked: .*strictly/);
-}, 120_000);
+    put("base.json", '{ "compilerOptions": { "strictly": true } }');
+    expect((await validate()).out).toMatch(/^warning: the types of .* are not checked: .*strictly/);
+  },
+  120_000,
+);
 
 test("without a compiler that works, the site loads, and the output says so", async () => {
   put(TSC, 'throw new Error("broken");');

@@ -40,6 +40,7 @@ import { LOCK } from "../../../../setUpPrograms";
 import { convertToModule, pasteEntries } from "../../../../siteModules";
 import { parseCommandLine } from "../../../cli/commandLine";
 import { run } from "../../../cli/standIns";
+import { soakDescribe, soakTest } from "../../../../selection";
 
 const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13"];
 const world: {
@@ -242,7 +243,7 @@ describe("the storage", () => {
     expect((await init("1", "--yes", "--storage=ceph")).failure).toBeUndefined();
   });
 
-  test("becomes Ceph on a third host by the steps of the manual", async () => {
+  soakTest("becomes Ceph on a third host by the steps of the manual", async () => {
     const SITE = "site/stacks/prod.yaml";
     const storage = () => ({
       volumes: volumes(),
@@ -478,7 +479,7 @@ test.each([
   expect(site().gitOps?.tree !== undefined).toBe(hasTree);
 });
 
-describe("a second stack on the same hosts", () => {
+soakDescribe("a second stack on the same hosts", () => {
   const staging = (...words: string[]) => init("-s", "staging", "--yes", ...words);
   const edit = (from: RegExp, to: string): void =>
     put("site/stacks/prod.yaml", read("site/stacks/prod.yaml").replace(from, to));
@@ -673,7 +674,7 @@ describe("--copies", () => {
     expect(read("site/.github/workflows/apply.yml")).toContain("vars.SITE_STACK || 'prod'");
   });
 
-  test("a workstation on Wi-Fi gets copies and a lasting site in one nat network", async () => {
+  soakTest("a workstation on Wi-Fi gets copies and a lasting site in one nat network", async () => {
     world.facts = WIFI;
     const out = await succeeds("localhost", "--gitops", "--copies", "2");
     expect(out).toContain("sudo nixos-rebuild switch");
@@ -703,13 +704,16 @@ test("a worker of an entry with count gets its volume for Ceph from the user", a
   expect((await flux("1")).failure).toBeUndefined();
 });
 
-test("a site in TypeScript gets Flux with the printed entries, and keeps its add-ons", async () => {
-  await init("1", "--yes");
-  const file = convertToModule(place("site/stacks/prod.yaml"));
-  pasteEntries(file, (await flux("1")).out);
-  expect((await flux("1")).failure).toBeUndefined();
-  expect(loadSiteWithWarnings(file).model.gitOps?.flux).toBeDefined();
-  expect(git("show", "HEAD:stacks/prod.ts")).toContain("helmRelease");
-  expect((await flux("2", "-s", "staging")).failure).toBeUndefined();
-  expect(readdirSync(place("site/gitops"))).toContain("infrastructure-staging");
-});
+soakTest(
+  "a site in TypeScript gets Flux with the printed entries, and keeps its add-ons",
+  async () => {
+    await init("1", "--yes");
+    const file = convertToModule(place("site/stacks/prod.yaml"));
+    pasteEntries(file, (await flux("1")).out);
+    expect((await flux("1")).failure).toBeUndefined();
+    expect(loadSiteWithWarnings(file).model.gitOps?.flux).toBeDefined();
+    expect(git("show", "HEAD:stacks/prod.ts")).toContain("helmRelease");
+    expect((await flux("2", "-s", "staging")).failure).toBeUndefined();
+    expect(readdirSync(place("site/gitops"))).toContain("infrastructure-staging");
+  },
+);

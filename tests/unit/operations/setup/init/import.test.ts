@@ -14,6 +14,7 @@ import { loadSiteWithWarnings } from "../../../../../site/load";
 import { NONCE, Sandbox } from "../../../../scripts/sandbox";
 import { writeSetUpPrograms } from "../../../../setUpPrograms";
 import { run } from "../../../cli/standIns";
+import { soakDescribe } from "../../../../selection";
 
 const [CA = ""] = rootCertificates;
 const SECRET = "hunter2";
@@ -257,7 +258,7 @@ test("nothing is written without a VM, or with hosts as well", async () => {
   expect(fs.existsSync(box.path("ops/pulumi"))).toBe(false);
 });
 
-describe("networks", () => {
+soakDescribe("networks", () => {
   const bridge = (name: string, ...addresses: string[]) =>
     link(name, addresses, { kind: "bridge" });
   const lan = (...more: string[]) => [

@@ -8,6 +8,7 @@ import {
 } from "../../../../../operations/setup/init/inventory/machines";
 import { readInventory } from "../../../../../operations/setup/init/inventory/read";
 import { Ansible } from "../../../../../bench/ansible";
+import { soakTest, spread } from "../../../../selection";
 
 type Tree = Readonly<Record<string, string>>;
 
@@ -175,7 +176,7 @@ kw2 microvm_host=2001:db8::11\nkw3 microvm_host=2001:db8::3\nkw4 microvm_host=19
   ],
 ];
 
-test.each(CASES)("%s", async (_, tree, expected) => {
+test.each(spread(CASES, 3))("%s", async (_, tree, expected) => {
   expect(linesOf(await listed(write(tree)))).toEqual(expected);
 });
 
@@ -211,7 +212,7 @@ test("a missing inventory and a missing Ansible are named", async () => {
   await expect(read).rejects.toThrow(/needs ansible-inventory on PATH/);
 });
 
-test("a VM behind a port gets no note, and its hypervisor does not use that port", async () => {
+soakTest("a VM behind a port gets no note, and its hypervisor does not use that port", async () => {
   for (const h of [VM_BEHIND_PORT, MEMBER_BEHIND_PORT]) {
     expect((await listed(write({ h }))).notes).toEqual([]);
   }
@@ -222,7 +223,7 @@ test("a VM behind a port gets no note, and its hypervisor does not use that port
   ]);
 });
 
-test("a note tells why a host with microvm_host is no VM", async () => {
+soakTest("a note tells why a host with microvm_host is no VM", async () => {
   const { notes } = await listed(write({ h: HEIR }));
   expect(notes.join()).toMatch(/^hv is taken for the hypervisor/);
   const h = "[workers]\na microvm_host=b\nb microvm_host=c\nlocalhost microvm_host=c";
