@@ -87,10 +87,28 @@ function findEndSeconds(
   evidence: VmEvidence,
 ): number | undefined {
   const earlier = listMarksWithoutIdentity(vm, evidence);
-  const ofHost = earlier.filter(({ host }) => host === vm.host).map(({ at }) => at);
-  const begin = vm.identity?.since ?? Math.max(0, ...ofHost);
+  const begin = vm.identity?.since ?? findBeginSeconds(vm, earlier, evidence);
   const times = [...rivals.map(({ identity }) => identity.since), ...earlier.map(({ at }) => at)];
   return times.filter((at) => at > begin).sort((a, b) => a - b)[0];
+}
+
+/**
+ * When a VM of an earlier release got its name: at the last of these marks that its host has. The
+ * mark of a successor erases them there. Then only the latest counts as its end, because each of
+ * the others may be of its beginning, and would distrust its good backups.
+ */
+function findBeginSeconds(
+  vm: FoundVm,
+  earlier: readonly KnownVmMark[],
+  { marks }: VmEvidence,
+): number {
+  const areErased = marks.some(
+    ({ vm: name, host, identity }) =>
+      name === vm.name && host === vm.host && identity && isSuccessorOf(identity, undefined),
+  );
+  const latest = Math.max(...earlier.map(({ at }) => at));
+  const own = earlier.filter(({ host, at }) => (areErased ? at < latest : host === vm.host));
+  return Math.max(0, ...own.map(({ at }) => at));
 }
 
 /** The identities of the other VMs of its name. Its own predecessors are no rivals. */

@@ -107,6 +107,8 @@ export function judgeClusterBackup(view: View, chosen?: ClusterBackup, remark = 
   if (wanted === undefined || chosen === wanted) return [];
   if (chosen === undefined || chosen.made < wanted.made)
     return ["passes over the cluster's backup"];
+  // If the site has gone on from this backup, it is on the real line.
+  if (chosen.name === view.world.cluster.origin) return [];
   // Only the bucket records which cluster has made a backup.
   const bucket = view.isBucketOpen ? view.world.bucket : [];
   const old = chosen.cluster;

@@ -35,6 +35,8 @@ export interface Cluster {
   /** When it was founded or restored. */
   began: number;
   isRestored: boolean;
+  /** The name of the backup that it was restored from. */
+  origin?: string | undefined;
   marks: string;
   /** What backs up its claims. Only an early wrapper of K8up backs up a replaced volume. */
   backups: "agent" | "K8up" | "early K8up";
@@ -239,6 +241,7 @@ export class World {
       ...(backup && copyOf(backup.cluster)),
       began: this.tick(),
       isRestored: backup !== undefined,
+      origin: backup?.name,
     };
     return (this.cluster = this.vms.kc1.cluster = cluster);
   }
