@@ -93,9 +93,10 @@ function findEndSeconds(
 }
 
 /**
- * When a VM of an earlier release got its name: at the last of these marks that its host has. The
- * mark of a successor erases them there. Then only the latest counts as its end, because each of
- * the others may be of its beginning, and would distrust its good backups.
+ * When a VM of an earlier release got its name: at the last mark without an identity on its host.
+ * The mark of a successor erases such marks there, and those elsewhere do not tell a beginning from
+ * an end. Then the latest is taken for the VM's end, and the one before for its beginning. That can
+ * be wrong, so the plan names the backup that it passes over.
  */
 function findBeginSeconds(
   vm: FoundVm,
@@ -107,8 +108,8 @@ function findBeginSeconds(
       name === vm.name && host === vm.host && identity && isSuccessorOf(identity, undefined),
   );
   const latest = Math.max(...earlier.map(({ at }) => at));
-  const own = earlier.filter(({ host, at }) => (areErased ? at < latest : host === vm.host));
-  return Math.max(0, ...own.map(({ at }) => at));
+  const beforeEnd = earlier.filter(({ host, at }) => (areErased ? at < latest : host === vm.host));
+  return Math.max(0, ...beforeEnd.map(({ at }) => at));
 }
 
 /** The identities of the other VMs of its name. Its own predecessors are no rivals. */

@@ -89,18 +89,25 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   const { all, own } = separateClusterLines(listed, abandoned);
   const newest = all[0]?.name ?? "";
   const newestOwn = own[0]?.name ?? "";
-  if (newest === newestOwn) return { own, ...offerLaterCluster(all) };
+  if (newest === newestOwn) {
+    // The end of an abandoned controller can be a guess, so the owner learns of its backup too.
+    const apart = listed[0]?.name ?? "";
+    return { own, ...(apart !== newest && offerReplacedCluster(apart)), ...offerLaterCluster(all) };
+  }
   if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
       "the bucket has backups of two clusters: a restored one, and the one that it has replaced",
       `For the restored one, add: --backup ${newestOwn}\n  For the other: --backup ${newest}`,
     );
   }
-  const remark =
-    "Passed over: newer backups of a cluster that a restore had replaced. If that cluster is " +
-    `the right one, add: --backup ${newest}`;
-  return { own, remark };
+  return { own, ...offerReplacedCluster(newest) };
 }
+
+const offerReplacedCluster = (backup: string): { remark: string } => ({
+  remark:
+    "Passed over: newer backups of a cluster that a restore had replaced. If that cluster is " +
+    `the right one, add: --backup ${backup}`,
+});
 
 const hasBackup = (all: readonly ClusterBackupName[], { name }: ClusterBackupName): boolean =>
   all.some((one) => one.name === name);

@@ -268,6 +268,26 @@ test("the later backups of an abandoned cluster are passed over, also on its hos
   expect(chooseClusterLine([onHost(18), ...all], abandoned).own[0]).toEqual(onHost(18));
 });
 
+test("a backup that only the host of an abandoned controller has is named", () => {
+  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
+  for (const others of [[], UNMARKED]) {
+    const { own, remark } = chooseClusterLine([onHost(16), ...others], abandoned);
+    expect(own).toEqual(others);
+    expect(remark).toContain(`--backup ${backupOf(16)}`);
+  }
+  expect(chooseClusterLine([onHost(18), onHost(16)], abandoned).remark).toBeUndefined();
+});
+
+test("a VM of an earlier release ends at the latest mark, if its host has lost its own", () => {
+  const successor = makeVmIdentity([undefined], { vmId: "e", since: day(12) });
+  const marks = [
+    { ...toVmMark("kc1", successor), host: "hv1" },
+    ...[3, 10].map((number) => ({ vm: "kc1", at: day(number), host: "hv3" })),
+  ];
+  const [controller] = survey({ vm: EARLIER, marks }).judged;
+  expect(controller).toMatchObject({ name: "kc1", verdict: "abandoned", since: day(10) });
+});
+
 test("a new cluster replaces the one that was there first, but not a later one", () => {
   const successor = { ...made("new", 11), marks: MARKS };
   expect(chooseClusterLine([made("old", 12), successor, made("old", 2)]).own[0]).toBe(successor);
