@@ -61,7 +61,7 @@ const PROCESSES: Tests = {
 /** One lab each. Three occupy two processors. */
 const LABS: Tests = { name: "lab", projects: ["lab"], workers: 3 };
 
-/** The drill takes as long as all others together, and a third lab would only slow it down. */
+/** Two are enough, because the drill takes longer than all other scenarios together. */
 const LABS_IN_CI: Tests = {
   ...LABS,
   workers: 2,

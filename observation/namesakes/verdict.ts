@@ -96,7 +96,7 @@ function findEndSeconds(
  * When a VM of an earlier release got its name: at the last mark without an identity on its host.
  * The mark of a successor erases such marks there, and those elsewhere do not tell a beginning from
  * an end. Then the latest is taken for the VM's end, and the one before for its beginning. That can
- * be wrong, so the plan names the backup that it passes over.
+ * be wrong: see the remarks of `chooseClusterLine`.
  */
 function findBeginSeconds(
   vm: FoundVm,
