@@ -39,6 +39,8 @@ export interface BuildOptions {
   linked?: Readonly<Record<string, string>>;
   /** With build tags the program is built with C. */
   tags?: readonly string[];
+  /** Patterns of packages that are optimized in addition to the usual ones. */
+  optimized?: readonly string[];
   /** Gets the name of each package that is compiled. */
   onPackage?: (name: string) => void;
 }
@@ -73,6 +75,8 @@ const OPTIMIZED = [
   "github.com/pulumi/pulumi/pkg/v3/resource/...",
 ];
 
+const optimize = (pattern: string): string => `-gcflags=${pattern}=-dwarf=false`;
+
 /**
  * The flags of all builds. Go's cache depends on them. The linker drops debug data, so the compiler
  * need not make it. For each package, the last pattern that matches counts.
@@ -80,7 +84,7 @@ const OPTIMIZED = [
 export const COMPILER_FLAGS: readonly string[] = [
   "-trimpath",
   "-gcflags=all=-dwarf=false -N -l",
-  ...OPTIMIZED.map((pattern) => `-gcflags=${pattern}=-dwarf=false`),
+  ...OPTIMIZED.map(optimize),
 ];
 
 /**
@@ -107,14 +111,21 @@ export async function goBuild(
       `cannot build ${output}: there is no Go on PATH. See https://go.dev/doc/install`,
     );
   }
-  const { linked = {}, tags, onPackage } = options;
+  const { linked = {}, tags, optimized = [], onPackage } = options;
   const set = Object.entries(linked).map(([variable, text]) => ` -X ${variable}=${text}`);
   const flags = ["-v", ...COMPILER_FLAGS, "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
+  flags.push(...optimized.map(optimize));
   if (tags !== undefined) flags.push("-tags", tags.join(" "));
   const command = ["go", "build", ...flags, "-o", output, name];
   const result = await attemptGo(command, {
     cwd: module,
-    env: { ...process.env, CGO_ENABLED: tags === undefined ? "0" : "1", ...RARE_COLLECTIONS },
+    env: {
+      ...process.env,
+      ...RARE_COLLECTIONS,
+      CGO_ENABLED: tags === undefined ? "0" : "1",
+      // A module can require a newer Go than the machine has.
+      GOTOOLCHAIN: "auto",
+    },
     timeoutSeconds: TIMEOUT_SECONDS,
     onStderr: (text) => {
       for (const line of text.split("\n")) if (/^[\w./-]+$/.test(line)) onPackage?.(line);

@@ -7,15 +7,18 @@ import type { Source } from "./programs";
 
 const RESTIC: Source = {
   name: "restic",
-  version: "0.18",
+  version: "0.20.0",
   programs: ["restic"],
   versionOf: (program) => [program, "version"],
-  accepted: /^restic 0\.18\./,
-  packages: [],
+  accepted: /^restic 0\.20\./,
+  packages: ["github.com/restic/restic/cmd/restic"],
   linked: {},
-  minutes: 0,
-  condaPackage: "restic=0.18",
-  debianPackage: "restic",
+  hasOwnModule: true,
+  // The benchmark measures them.
+  optimized: ["restic", "klauspost", "minio", "cespare", "zeebo"].map(
+    (owner) => `github.com/${owner}/...`,
+  ),
+  minutes: 2,
 };
 
 /** A directory with `restic`. */

@@ -8,12 +8,13 @@ import { moduleDirectory, type Source } from "./programs";
 
 /** Builds the programs of a source into a new directory. */
 export async function buildSource(source: Source, directory: string): Promise<void> {
-  const { programs, packages, linked, tags, version, minutes } = source;
+  const { programs, packages, linked, tags, optimized = [], version, minutes } = source;
   if (packages.length === 0) throw new Error(`put ${programs.join(", ")} ${version} on PATH`);
   mkdirSync(directory, { recursive: true });
   const compiled = new Set<string>();
   const options = {
     linked,
+    optimized,
     ...(tags === undefined ? {} : { tags }),
     onPackage: (name: string) => compiled.add(name),
   };

@@ -16,6 +16,8 @@ export interface Source {
   linked: Readonly<Record<string, string>>;
   /** Build tags. With them the programs are built with C. */
   tags?: readonly string[];
+  /** Patterns of Go packages that are optimized in addition to the usual ones. */
+  optimized?: readonly string[];
   /** Its go.mod is in lab/kubernetes/NAME. Default: it is part of `programsModule`. */
   hasOwnModule?: true;
   /** Files that the programs or their users require: place in the result -> where they are. */
