@@ -29,6 +29,8 @@ export const CLAIM_DATA_SINCE = "pulumi-microvm/data-since";
  * `pvc accept`, the value is its time, and the volume has it too.
  */
 export const CLAIM_ACCEPTED = "pulumi-microvm/accepted";
+/** Annotates a volume that has gone to a claim of another name. The value is the former claim. */
+export const MOVED_FROM = "pulumi-microvm/moved-from";
 /** Annotates a volume that was given back, and a claim whose `volumeName` we have set. */
 export const REATTACHED = "pulumi-microvm/reattached";
 

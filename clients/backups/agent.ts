@@ -6,13 +6,17 @@ const claim = z.object({ namespace: z.string(), name: z.string() });
 /** The files of one PVC in a snapshot. `source` is the name that the PVC had then. */
 const inSnapshot = { snapshot: z.hex(), source: z.string() };
 
+/** All workers that get the same one give the PVCs of a namespace the same run. */
+const backupRun = z.object({ key: z.string(), time: z.iso.datetime() });
+export type BackupRunRequest = z.infer<typeof backupRun>;
+
 export const agentRequest = z.discriminatedUnion("task", [
   /** The timer of the worker: does what is due. */
   z.object({ task: z.literal("tick") }),
   /** Answers with the PVCs' repository, as `restic snapshots --json` does. */
   z.object({ task: z.literal("list") }),
-  /** Backs up these PVCs, by NAMESPACE/NAME. Answers with `ClaimOutcome[]`. */
-  z.object({ task: z.literal("backup"), claims: z.array(z.string()) }),
+  /** Backs up the namespaces of these PVCs (NAMESPACE/NAME). Answers with `ClaimOutcome[]`. */
+  z.object({ task: z.literal("backup"), claims: z.array(z.string()), run: backupRun }),
   /** Runs the daily check, records its result, and answers with it. */
   z.object({ task: z.literal("check") }),
   /** Fills the volume of an interim PVC. Answers with `RestoreLosses`. */

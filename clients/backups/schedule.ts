@@ -4,11 +4,20 @@ import { unlessThrown } from "../../contract/errors";
 
 const WITH_ZONE = /^(?:CRON_TZ=(\S+) +)?(.*)$/s;
 
-/** The first run after `since`. Undefined if the schedule is invalid, or never runs. */
-export function nextScheduledRun(schedule: string, since: number): number | undefined {
+function parseSchedule(schedule: string): Cron {
   const [, timezone, pattern = ""] = WITH_ZONE.exec(schedule) ?? [];
   const zone = timezone === undefined ? { utcOffset: 0 } : { timezone };
-  return unlessThrown(() =>
-    new Cron(pattern, { ...zone, mode: "5-part" }).nextRun(new Date(since))?.getTime(),
-  );
+  return new Cron(pattern, { ...zone, mode: "5-part" });
 }
+
+/** The first run after `since`. Undefined if the schedule is invalid, or never runs. */
+export const nextScheduledRun = (schedule: string, since: number): number | undefined =>
+  unlessThrown(() => parseSchedule(schedule).nextRun(new Date(since))?.getTime());
+
+/** The last run that is not after `now`. Undefined if the schedule is invalid, or never runs. */
+export const lastScheduledRun = (schedule: string, now: number): number | undefined =>
+  unlessThrown(() =>
+    parseSchedule(schedule)
+      .previousRuns(1, new Date(now + 1000))[0]
+      ?.getTime(),
+  );

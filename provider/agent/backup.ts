@@ -1,9 +1,9 @@
 /** Backs up the PVCs of this worker, one after another. Each attempt ends with a receipt. */
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
 import { dirname, join } from "node:path";
 import { errorWithoutRemedy } from "../../base/errors";
 import { outputOf } from "../../base/process";
-import type { ClaimOutcome } from "../../clients/backups/agent";
+import type { BackupRunRequest, ClaimOutcome } from "../../clients/backups/agent";
 import { findLaterLine } from "../../clients/backups/lines";
 import { placeClaims } from "../../clients/backups/placement";
 import type { PlacedClaim } from "../../clients/backups/placement";
@@ -16,7 +16,12 @@ import {
 import type { ListedSnapshot } from "../../clients/backups/receipts";
 import { getPvc, isProvisionedName, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
-import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, REATTACHED } from "../../contract/claimBackups";
+import {
+  CLAIM_ACCEPTED,
+  CLAIM_DATA_SINCE,
+  MOVED_FROM,
+  REATTACHED,
+} from "../../contract/claimBackups";
 import { ifWorkerLockIsFree, withWorkerLock } from "./lock";
 import { captureMoment } from "./moment/capture";
 import type { Captured } from "./moment/capture";
@@ -37,6 +42,7 @@ export interface ClaimToBackUp extends PlacedClaim {
 /** `withLock` decides what happens to a volume whose earlier backup still runs. */
 export async function backUpWorkerClaims(
   worker: Worker,
+  run: BackupRunRequest,
   select: (candidate: ClaimToBackUp) => boolean,
   withLock: typeof ifWorkerLockIsFree = withWorkerLock,
 ): Promise<ClaimOutcome[]> {
@@ -56,7 +62,8 @@ export async function backUpWorkerClaims(
       // After a restore meanwhile, a backup of the former volume would look like a second writer.
       const claim = await getPvc(worker.objects, one.claim.metadata);
       const isSame = claim?.spec.volumeName === one.volume.metadata.name;
-      return isSame ? backUpClaim(worker, { ...one, claim }) : undefined;
+      const ofRun = describeRun(run, one.claim.metadata.namespace, placed);
+      return isSame ? backUpClaim(worker, { ...one, claim }, ofRun) : undefined;
     };
     const outcome = await withLock(worker, one.volume.metadata.name, work);
     if (outcome !== undefined) outcomes.push(outcome);
@@ -64,12 +71,34 @@ export async function backUpWorkerClaims(
   return outcomes;
 }
 
-async function backUpClaim(worker: Worker, target: ClaimToBackUp): Promise<ClaimOutcome> {
+function describeRun(
+  { key, time }: BackupRunRequest,
+  namespace: string,
+  placed: readonly PlacedClaim[],
+): AttemptSettings["tags"] {
+  const own = placed.filter(
+    ({ claim, volume }) =>
+      claim.metadata.namespace === namespace && volume.spec.volumeMode !== "Block",
+  );
+  const run = createHash("sha256").update(`${key} ${namespace}`).digest("hex").slice(0, 8);
+  return { run, runTime: time, runPvcs: String(own.length) };
+}
+
+async function backUpClaim(
+  worker: Worker,
+  target: ClaimToBackUp,
+  ofRun: AttemptSettings["tags"],
+): Promise<ClaimOutcome> {
   const { metadata } = target.claim;
   const options = readExcludeOptions(metadata.annotations);
   const attempt: AttemptSettings = {
     claim: metadata,
-    tags: describeAttempt(target),
+    tags: {
+      ...describeAttempt(target),
+      ...ofRun,
+      node: worker.node,
+      moment: new Date().toISOString(),
+    },
     excludes: options.words,
     parent: chooseParent(target),
   };
@@ -111,6 +140,7 @@ function describeAttempt({
   return {
     attempt: randomBytes(8).toString("hex"),
     volume: spec.volumeName,
+    from: volume.metadata.annotations[MOVED_FROM],
     since: metadata.creationTimestamp,
     accepted: String(accepted !== undefined || isChosen),
     // After a restore, the annotation has no time.

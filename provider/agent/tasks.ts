@@ -29,7 +29,7 @@ async function perform(worker: Worker, request: AgentRequest, output: Writable):
       return resticSnapshot.array().parse(JSON.parse(listed));
     }
     case "backup":
-      return backUpWorkerClaims(worker, ({ claim }) =>
+      return backUpWorkerClaims(worker, request.run, ({ claim }) =>
         request.claims.includes(pvcTitle(claim.metadata)),
       );
     case "check":

@@ -7,7 +7,7 @@ import { isBackupFromFuture, volumeDataSince } from "../../clients/backups/histo
 import type { InstalledBackups } from "../../clients/backups/installation";
 import { listReadyNodes } from "../../clients/backups/placement";
 import { listBackupAttempts } from "../../clients/backups/receipts";
-import { nextScheduledRun } from "../../clients/backups/schedule";
+import { lastScheduledRun, nextScheduledRun } from "../../clients/backups/schedule";
 import { backUpWorkerClaims } from "./backup";
 import type { ClaimToBackUp } from "./backup";
 import { runDailyCheck } from "./check/check";
@@ -36,8 +36,11 @@ async function backUpWhatIsDue(worker: Worker): Promise<void> {
   const isRecent = Math.abs(now - lastLook) < HOUR_MS;
   if (isRecent && !hasRunSince(settings.pvcSchedule, lastLook, now)) return;
   writeFileSync(stamp, String(now));
+  // All workers find the same time, so they agree on the run without talking.
+  const time = new Date(lastScheduledRun(settings.pvcSchedule, now) ?? now).toISOString();
   const outcomes = await backUpWorkerClaims(
     worker,
+    { key: time, time },
     (one) => isBackupDue(one, settings, now),
     ifWorkerLockIsFree,
   );

@@ -1,8 +1,9 @@
 /** Lets the workers back up their PVCs now, side by side. */
+import { randomUUID } from "node:crypto";
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { claimOutcome } from "../../../clients/backups/agent";
-import type { ClaimOutcome } from "../../../clients/backups/agent";
+import type { BackupRunRequest, ClaimOutcome } from "../../../clients/backups/agent";
 import { readBackupSettings } from "../../../clients/backups/installation";
 import { placeClaims } from "../../../clients/backups/placement";
 import { pvcTitle } from "../../../clients/kube/volumes";
@@ -25,7 +26,7 @@ export interface WorkerBackups {
   error?: ProviderError;
 }
 
-/** Undefined if the site has no bucket. */
+/** Backs up all PVCs of each namespace with a selected one. Undefined without a bucket. */
 export async function backUpClaims(
   work: ClaimWork,
   select: (claim: KubePvc) => boolean,
@@ -34,14 +35,18 @@ export async function backUpClaims(
   if (settings === undefined) return undefined;
   const byNode = new Map<string | undefined, string[]>();
   const refused: WorkerBackups[] = [];
-  for (const { claim, node } of await placeClaims(work.objects, settings)) {
-    if (!select(claim)) continue;
+  const placed = await placeClaims(work.objects, settings);
+  const selected = placed.map(({ claim }) => claim).filter(select);
+  const namespaces = new Set(selected.map(({ metadata }) => metadata.namespace));
+  for (const { claim, node } of placed) {
+    if (!namespaces.has(claim.metadata.namespace)) continue;
     const title = pvcTitle(claim.metadata);
-    if (claim.spec.volumeMode === "Block") refused.push(refuseBlockClaim(title));
-    else getOrCreate(byNode, node, () => []).push(title);
+    if (claim.spec.volumeMode !== "Block") getOrCreate(byNode, node, () => []).push(title);
+    else if (selected.includes(claim)) refused.push(refuseBlockClaim(title));
   }
+  const run = { key: randomUUID(), time: new Date().toISOString() };
   const tried = await Promise.all(
-    [...byNode].map(([node, claims]) => backUpOn(work, node, claims)),
+    [...byNode].map(([node, claims]) => backUpOn(work, node, claims, run)),
   );
   return [...tried, ...refused];
 }
@@ -56,6 +61,7 @@ async function backUpOn(
   { agents, call }: ClaimWork,
   node: string | undefined,
   claims: string[],
+  run: BackupRunRequest,
 ): Promise<WorkerBackups> {
   const remedy = `For the cause: ${ownCommand("status")}`;
   if (node === undefined) {
@@ -67,9 +73,10 @@ async function backUpOn(
     return { claims, outcomes: [], error };
   }
   try {
-    const request = { task: "backup", claims } as const;
+    const request = { task: "backup", claims, run } as const;
     const outcomes = await askBackupAgent(agents, request, claimOutcome.array(), node);
-    if (outcomes.length === claims.length) return { claims, outcomes };
+    const isDone = (claim: string): boolean => outcomes.some((one) => one.claim === claim);
+    if (claims.every(isDone)) return { claims, outcomes };
     const what = `the PVC has left ${node} meanwhile`;
     return { claims, outcomes, error: new ProviderError("operation", what, "Repeat the command.") };
   } catch (error) {

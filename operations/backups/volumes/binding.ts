@@ -13,7 +13,12 @@ import {
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORING_CLAIM, REATTACHED } from "../../../contract/claimBackups";
+import {
+  CLAIM_DATA_SINCE,
+  MOVED_FROM,
+  REATTACHED,
+  RESTORING_CLAIM,
+} from "../../../contract/claimBackups";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import {
   PV_REATTACHING,
@@ -21,13 +26,7 @@ import {
   isReservedByReattach,
   pvsNamed,
 } from "../../stack/releasedVolumes";
-import {
-  BOUND_BY_CONTROLLER,
-  MOVED_FROM,
-  SAVED_CLAIM,
-  formerClaimOf,
-  savedClaimOf,
-} from "./savedClaim";
+import { BOUND_BY_CONTROLLER, SAVED_CLAIM, formerClaimOf, savedClaimOf } from "./savedClaim";
 import type { SavedClaim } from "./savedClaim";
 
 /** The volume to attach, among all of the cluster. */

@@ -2,7 +2,7 @@
 import { ProviderError } from "../../../base/errors";
 import { hasRetainPolicy, isVolumeReleased, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { RESTORED_SNAPSHOT, REATTACHED } from "../../../contract/claimBackups";
+import { MOVED_FROM, REATTACHED, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
 import {
   REPLACED_BY,
@@ -13,7 +13,7 @@ import {
 } from "../../stack/releasedVolumes";
 import { describeVolume, hasNoData, rankVolumes } from "./contents";
 import type { VolumeContents } from "./contents";
-import { MOVED_FROM, SAVED_CLAIM, savedClaimOf, statesItsVolume } from "./savedClaim";
+import { SAVED_CLAIM, savedClaimOf, statesItsVolume } from "./savedClaim";
 
 export interface VolumeWish {
   /** NAMESPACE/CLAIM, or the name of a volume. */

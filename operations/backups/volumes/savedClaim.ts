@@ -9,8 +9,6 @@ import { PV_REATTACHING } from "../../stack/releasedVolumes";
 export const BOUND_BY_CONTROLLER = "pv.kubernetes.io/bound-by-controller";
 /** The annotations of a claim that describe its binding and its provisioning. */
 const OF_BINDING = /^(pv|volume|volume\.beta)\.kubernetes\.io\/(?!storage-class$)/;
-/** Annotates a volume that has gone to a claim of another name. The value is the former claim. */
-export const MOVED_FROM = "pulumi-microvm/moved-from";
 
 const fields = z.record(z.string(), z.unknown());
 export const savedClaimSchema = z.object({

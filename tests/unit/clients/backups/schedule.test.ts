@@ -1,4 +1,4 @@
-import { nextScheduledRun } from "../../../../clients/backups/schedule";
+import { lastScheduledRun, nextScheduledRun } from "../../../../clients/backups/schedule";
 
 const HOUR_MS = 3_600_000;
 const FRIDAY = Date.parse("2027-01-01T04:00:00Z");
@@ -24,3 +24,11 @@ test.each([
   "*/0 * * * *",
   "CRON_TZ=No/Where 0 3 * * *",
 ])("%j never runs", (schedule) => expect(nextScheduledRun(schedule, FRIDAY)).toBeUndefined());
+
+test.each([
+  ["2027-01-09T01:59:59.900Z", "2027-01-08T02:00:00Z"],
+  ["2027-01-09T02:00:00.000Z", "2027-01-09T02:00:00Z"],
+  ["2027-01-09T02:04:31.500Z", "2027-01-09T02:00:00Z"],
+])("at %s, the last daily run is that of %s", (now, last) => {
+  expect(lastScheduledRun("0 2 * * *", Date.parse(now))).toBe(Date.parse(last));
+});
