@@ -15,9 +15,7 @@ export const nextScheduledRun = (schedule: string, since: number): number | unde
   unlessThrown(() => parseSchedule(schedule).nextRun(new Date(since))?.getTime());
 
 /** The last run that is not after `now`. Undefined if the schedule is invalid, or never runs. */
-export const lastScheduledRun = (schedule: string, now: number): number | undefined =>
-  unlessThrown(() =>
-    parseSchedule(schedule)
-      .previousRuns(1, new Date(now + 1000))[0]
-      ?.getTime(),
-  );
+export function lastScheduledRun(schedule: string, now: number): number | undefined {
+  const nextSecond = new Date(now - (now % 1000) + 1000);
+  return unlessThrown(() => parseSchedule(schedule).previousRuns(1, nextSecond)[0]?.getTime());
+}
