@@ -24,8 +24,9 @@ import type { ClaimHistory } from "./history";
 import { needsNoBackup } from "./installation";
 import type { InstalledBackups } from "./installation";
 import { findEarlierLine, findLaterLine } from "./lines";
-import { BACKUP_FAULTS, groupByClaim, isSnapshotIncomplete, listBackupAttempts } from "./receipts";
+import { BACKUP_FAULTS, isSnapshotIncomplete } from "./receipts";
 import type { BackupAttempt, StoredSnapshot } from "./receipts";
+import { followClaimRenames } from "./renames";
 import { nextScheduledRun } from "./schedule";
 
 /** How long a backup or a check may take after its time. */
@@ -103,7 +104,7 @@ interface BoundClaim {
 
 export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups {
   const { settings, claims, volumes, snapshots } = facts;
-  const stored = groupByClaim(snapshots ?? []);
+  const stored = followClaimRenames(snapshots ?? [], volumes);
   const byName = new Map(volumes.map((one) => [one.metadata.name, one]));
   const restoring = [...claims, ...volumes].flatMap(
     ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
@@ -112,7 +113,7 @@ export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups
   const faults: JudgedFault[] = [];
   for (const pvc of claims) {
     const title = pvcTitle(pvc.metadata);
-    const attempts = listBackupAttempts(stored.get(title) ?? [], pvc.metadata.name);
+    const attempts = stored.get(title)?.attempts ?? [];
     const volume = byName.get(pvc.spec.volumeName);
     const isExcluded = needsNoBackup(pvc, settings) || RESTORING_CLAIM in pvc.metadata.annotations;
     const isJudged = !isExcluded && pvc.metadata.deletionTimestamp === undefined;
@@ -175,7 +176,7 @@ function findSecondWriter(
   now: number,
 ): (JudgedFault & { kind: "writer" }) | undefined {
   // A refused attempt has no snapshot, but also shows that the other cluster runs.
-  const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "" });
+  const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "", storedAs: pvc.metadata });
   const undeclined = divideClaimHistory(tries, volume).foreign.filter((one) =>
     isSnapshotAfter(one, volumeChosenAt(volume)),
   );

@@ -18,6 +18,7 @@
  */
 import { z } from "zod";
 import { getOrCreate } from "../../contract/collections";
+import type { PvcName } from "../kube/volumes";
 
 /** Why an attempt is not complete. */
 export const BACKUP_FAULTS = [
@@ -39,6 +40,8 @@ export const BACKUP_FAULTS = [
 ] as const;
 export type BackupFault = (typeof BACKUP_FAULTS)[number];
 
+const rfc3339 = z.iso.datetime({ offset: true }).optional().catch(undefined);
+
 const receipt = z.object({
   claim: z.string(),
   /** `incomplete`: it lacks files, or is not of one moment. `failed`: the data has no snapshot. */
@@ -54,6 +57,19 @@ const receipt = z.object({
   fault: z.enum(BACKUP_FAULTS).optional().catch("error"),
   /** The details of the fault, for people. */
   cause: z.string().optional(),
+  /** The PVCs that a worker has paused together share it. */
+  attempt: z.string().optional(),
+  /** The ID that all PVCs of the namespace share. Earlier releases lack it, and what follows. */
+  run: z.string().optional(),
+  /** The one time of that run, and how many PVCs it had to back up. */
+  runTime: rfc3339,
+  runPvcs: z.coerce.number().optional().catch(undefined),
+  /** When the pause began, or the live pass if nothing has changed. */
+  moment: rfc3339,
+  /** The worker. */
+  node: z.string().optional(),
+  /** NAMESPACE/NAME that the volume had before a rename. */
+  from: z.string().optional(),
 });
 export type BackupReceipt = z.infer<typeof receipt>;
 
@@ -61,6 +77,8 @@ export interface ListedSnapshot {
   id: string;
   /** RFC 3339. */
   time: string;
+  /** The namespace. */
+  hostname: string;
   paths: string[];
   tags?: string[] | null | undefined;
   content?: { files: number; bytes: number } | undefined;
@@ -94,7 +112,9 @@ export const claimPathInSnapshot = (claim: string): string => `/data/${claim}`;
 export const receiptPath = (claim: string): string => `/receipt:${claim}`;
 const K8UP_RECEIPT = "/receipt?";
 
-export interface ClaimSnapshot extends Omit<ListedSnapshot, "paths" | "tags"> {
+export interface ClaimSnapshot extends Omit<ListedSnapshot, "hostname" | "paths" | "tags"> {
+  /** The PVC whose name restic has for it, as host and path. A rename does not change that. */
+  storedAs: PvcName;
   /** Only a backup of K8up can lack it. */
   receipt?: BackupReceipt | undefined;
 }
@@ -162,9 +182,15 @@ export const readSnapshotTags = ({ tags }: ListedSnapshot): Partial<Record<strin
 const isData = ({ paths }: ListedSnapshot): boolean => paths[0]?.startsWith("/data/") === true;
 
 const toClaimSnapshot = (
-  { id, time, content }: ListedSnapshot,
+  { id, time, content, hostname, paths: [path = ""] }: ListedSnapshot,
   found: BackupReceipt | undefined,
-): ClaimSnapshot => ({ id, time, content, receipt: found });
+): ClaimSnapshot => ({
+  id,
+  time,
+  content,
+  storedAs: { namespace: hostname, name: path.slice(claimPathInSnapshot("").length) },
+  receipt: found,
+});
 
 /** Without a receipt, nothing says that the live files were of one moment. */
 function joinAttempt(parts: readonly ListedSnapshot[], claim: string): BackupAttempt[] {

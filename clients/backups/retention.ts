@@ -9,19 +9,18 @@
  *     the empty one               -   keep keep keep
  *
  * So the periods are counted over the complete backups of the PVC, each volume keeps its own last
- * backup of such a period, and the last good backup of each volume stays for good.
+ * backup of such a period, and the last good backup of each volume stays for good. A run stays
+ * or goes as a whole, because half of an app's data is of no use.
  */
 import { DAY_MS } from "../../base/wait";
 import type { BackupRetention } from "../../contract/backups";
 import { getOrCreate } from "../../contract/collections";
 import { isBackupFromFuture } from "./history";
-import {
-  groupByClaim,
-  isSnapshotIncomplete,
-  listBackupAttempts,
-  readSnapshotTags,
-} from "./receipts";
-import type { BackupAttempt, StoredSnapshot } from "./receipts";
+import { isSnapshotIncomplete, readSnapshotTags } from "./receipts";
+import type { BackupAttempt, ClaimSnapshot, StoredSnapshot } from "./receipts";
+import { followClaimRenames } from "./renames";
+import { listBackupRuns } from "./runs";
+import type { BackupRun } from "./runs";
 
 /** Any attempt that is not complete also stays while it is one of the last of its volume. */
 const LAST_ATTEMPTS = 3;
@@ -77,23 +76,50 @@ export function chooseClaimSnapshotsToForget(
   retention: BackupRetention,
   now: number,
 ): string[] {
-  return [...groupByClaim(snapshots)].flatMap(([title, listed]) => {
-    const all = listBackupAttempts(listed, title.replace(/.*\//, ""));
-    const untouched = all.filter(
-      ({ time, receipt }) =>
-        isBackupFromFuture(time, now) || (!receipt && now - Date.parse(time) < RUNNING_MS),
-    );
-    const past = all.filter(({ time }) => !isBackupFromFuture(time, now));
-    const parents = findParentSnapshots(listed, volumes, now);
+  // The backups under a former name count with those of the present one.
+  const claims = [...followClaimRenames(snapshots).values()].filter((one) => !one.renamedTo);
+  const all = claims.flatMap(({ attempts }) => attempts);
+  const isPast = ({ time }: Dated): boolean => !isBackupFromFuture(time, now);
+  const untouched = all.filter(
+    (one) => !isPast(one) || (!one.receipt && now - Date.parse(one.time) < RUNNING_MS),
+  );
+  const parents = new Set(findParentSnapshots(snapshots, volumes, now));
+  const wanted = new Set([
+    ...untouched,
+    ...claims.flatMap(({ attempts }) => keepAttempts(attempts.filter(isPast), retention)),
     // Without the rest of its attempt, a draft would pass for a backup that was killed.
-    const withParent = all.filter((one) => listAllIds(one).some((id) => parents.includes(id)));
-    const kept = new Set([
-      ...untouched.flatMap(listAllIds),
-      ...[...keepAttempts(past, retention), ...withParent].flatMap(({ ids }) => ids),
-      ...parents,
-    ]);
-    return [...new Set(all.flatMap(listAllIds))].filter((id) => !kept.has(id));
-  });
+    ...all.filter((one) => listAllIds(one).some((id) => parents.has(id))),
+  ]);
+  const wantedBackups = new Set([...wanted].flatMap(({ snapshot }) => snapshot ?? []));
+  const inRuns = new Set(
+    [...new Set(claims.map(({ name }) => name.namespace))]
+      .map((namespace) => listBackupRuns(claims, namespace).filter(isPast))
+      .flatMap((runs) => keepRuns(runs, wantedBackups, retention))
+      .flatMap(({ backups }) => [...backups.values()]),
+  );
+  const staying = all.filter(
+    (one) => wanted.has(one) || (one.snapshot && inRuns.has(one.snapshot)),
+  );
+  const kept = new Set([
+    ...untouched.flatMap(listAllIds),
+    ...staying.flatMap(({ ids }) => ids),
+    ...parents,
+  ]);
+  return [...new Set(all.flatMap(listAllIds))].filter((id) => !kept.has(id));
+}
+
+/** The complete runs of a namespace by their periods, and each run of which a backup stays. */
+function keepRuns(
+  runs: readonly BackupRun[],
+  wanted: ReadonlySet<ClaimSnapshot>,
+  retention: BackupRetention,
+): BackupRun[] {
+  const complete = runs.filter(({ isComplete }) => isComplete);
+  return [
+    ...complete.slice(-1),
+    ...keepByPeriod([complete], retention),
+    ...runs.filter(({ backups }) => [...backups.values()].some((one) => wanted.has(one))),
+  ];
 }
 
 const listAllIds = ({ ids, drafts }: BackupAttempt): string[] => [...ids, ...drafts];

@@ -80,7 +80,7 @@ export function claimFilesCommand(
     const { from, snapshot } = await (id
       ? findBackupById(work, id, name)
       : findLastBackup(work, name));
-    const place = { snapshot: snapshot.id, source: from.name, path };
+    const place = { snapshot: snapshot.id, source: snapshot.storedAs.name, path };
     const request = { task: "files", ...place, isRecursive: output === undefined } as const;
     const files = await askBackupAgent(work.agents, request, backupFile.array());
     const backup = `the backup of ${pvcTitle(from)} from ${formatSnapshotTime(snapshot.time)}`;

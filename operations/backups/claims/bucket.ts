@@ -6,13 +6,16 @@ import {
   divideClaimHistory,
 } from "../../../clients/backups/history";
 import type { ClaimHistory } from "../../../clients/backups/history";
-import {
-  groupByClaim,
-  isSnapshotIncomplete,
-  listClaimSnapshots,
-} from "../../../clients/backups/receipts";
+import { isSnapshotIncomplete } from "../../../clients/backups/receipts";
 import type { ClaimSnapshot } from "../../../clients/backups/receipts";
-import { getPersistentVolume, getPvc, pvcTitle } from "../../../clients/kube/volumes";
+import { listBackedUpClaims } from "../../../clients/backups/renames";
+import type { BackedUpClaim } from "../../../clients/backups/renames";
+import {
+  getPersistentVolume,
+  getPvc,
+  listPersistentVolumes,
+  pvcTitle,
+} from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { listBucketSnapshots } from "../../../observation/backupAgent";
@@ -20,7 +23,7 @@ import { requireBucket } from "./work";
 import type { ClaimWork } from "./work";
 
 /** The backups of each PVC that has any, the oldest first. */
-export type BucketBackups = { name: PvcName; snapshots: ClaimSnapshot[] }[];
+export type BucketBackups = BackedUpClaim[];
 
 const listings = new WeakMap<ClaimWork["agents"], Promise<BucketBackups>>();
 
@@ -34,12 +37,11 @@ export function listBucketBackups(work: ClaimWork): Promise<BucketBackups> {
 async function readBucket(work: ClaimWork): Promise<BucketBackups> {
   await requireBucket(work);
   work.call.status("reading the list of the backups");
-  const groups = groupByClaim(await listBucketSnapshots(work.agents));
-  return [...groups.keys()].sort().flatMap((title) => {
-    const [namespace = "", name = ""] = title.split("/");
-    const snapshots = listClaimSnapshots(groups.get(title) ?? [], name);
-    return snapshots.length === 0 ? [] : { name: { namespace, name }, snapshots };
-  });
+  const [snapshots, volumes] = await Promise.all([
+    listBucketSnapshots(work.agents),
+    listPersistentVolumes(work.objects),
+  ]);
+  return listBackedUpClaims(snapshots, volumes);
 }
 
 /** Throws if the PVC has no backup. */
@@ -56,7 +58,7 @@ export async function readClaimHistory(work: ClaimWork, name: PvcName): Promise<
 }
 
 export interface ChosenBackup {
-  /** The PVC whose backup it is. */
+  /** The PVC whose backup it is. restic may have it under a former name: `storedAs`. */
   from: PvcName;
   snapshot: ClaimSnapshot;
   history: ClaimHistory;
@@ -68,10 +70,12 @@ export async function findBackupById(
   id: string,
   asked: PvcName,
 ): Promise<ChosenBackup> {
-  const [found, second] = (await listBucketBackups(work)).flatMap(({ name, snapshots }) =>
+  const matches = (await listBucketBackups(work)).flatMap(({ name, snapshots }) =>
     snapshots.filter((one) => one.id.startsWith(id)).map((snapshot) => ({ from: name, snapshot })),
   );
-  if (found !== undefined && second === undefined) {
+  // After a rename, two names have the same backup.
+  const found = matches.find(({ from }) => pvcTitle(from) === pvcTitle(asked)) ?? matches[0];
+  if (found !== undefined && matches.every(({ snapshot }) => snapshot === found.snapshot)) {
     return { ...found, history: await readClaimHistory(work, found.from) };
   }
   throw new ProviderError(

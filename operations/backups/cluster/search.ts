@@ -3,8 +3,9 @@ import { createWriteStream, existsSync, writeFileSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
-import { groupByClaim, listClaimSnapshots } from "../../../clients/backups/receipts";
 import type { ClaimSnapshot, StoredSnapshot } from "../../../clients/backups/receipts";
+import { listBackedUpClaims } from "../../../clients/backups/renames";
+import { pvcTitle } from "../../../clients/kube/volumes";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { parseVmMarks } from "../../../contract/vmMarks";
 import { listBackups } from "../../../observation/backups";
@@ -202,10 +203,5 @@ export async function listClaimBackups(search: BackupSearch): Promise<ClaimBacku
 
 /** Leaves out the claims of which the bucket has only receipts. */
 export function sortByClaim(all: readonly StoredSnapshot[]): Map<string, ClaimSnapshot[]> {
-  const found = new Map<string, ClaimSnapshot[]>();
-  for (const [claim, listed] of groupByClaim(all)) {
-    const snapshots = listClaimSnapshots(listed, basename(claim));
-    if (snapshots.length > 0) found.set(claim, snapshots);
-  }
-  return found;
+  return new Map(listBackedUpClaims(all).map(({ name, snapshots }) => [pvcTitle(name), snapshots]));
 }

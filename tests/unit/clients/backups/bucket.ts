@@ -48,6 +48,12 @@ export interface Attempt {
   /** `moment`: it also has a draft. `k8up`: in the former format. */
   form?: "live" | "moment" | "k8up";
   files?: number;
+  attempt?: string;
+  run?: string;
+  runTime?: string;
+  runPvcs?: string;
+  node?: string;
+  from?: string;
 }
 
 /** The snapshots of one attempt. Their IDs begin with `data`, `draft` or `receipt`. */

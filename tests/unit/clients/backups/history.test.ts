@@ -12,7 +12,11 @@ import { VOLUMES, clusterWith } from "../apps/objects";
 
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;
 /** A snapshot without a receipt. */
-const bare = (number: number): ClaimSnapshot => ({ id: `day ${number}`, time: day(number) });
+const bare = (number: number): ClaimSnapshot => ({
+  id: `day ${number}`,
+  time: day(number),
+  storedAs: { namespace: "shop", name: "data" },
+});
 const NOW = "5f0c1a2b-3c4d-4e5f-8a6b-7c8d9e0f1a2b";
 const on = (number: number, volume = NOW, more = {}): ClaimSnapshot => ({
   ...bare(number),
@@ -86,6 +90,10 @@ test("after two losses, the backup at risk is the one before the first", () => {
 
 test("a backup counts for neither of two volumes that have a receipt of its second", () => {
   const receipts = ["a", "b"].map((name) => `/receipt?claim=db&volume=pvc-${name}&result=complete`);
-  const listed = ["/data/db", ...receipts].map((path) => ({ ...bare(1), paths: [path] }));
+  const listed = ["/data/db", ...receipts].map((path) => ({
+    ...bare(1),
+    hostname: "shop",
+    paths: [path],
+  }));
   expect(listClaimSnapshots(listed, "db")).toMatchObject([{ receipt: { volume: "one of two" } }]);
 });
