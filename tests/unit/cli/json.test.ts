@@ -138,7 +138,9 @@ test("pvc list", async () => {
 test("pvc files", async () => {
   writeState({ cluster });
   const history = { all: [], own: [], unrestored: [], foreign: [] };
-  jest.mocked(findLastBackup).mockResolvedValue({ from: CLAIM, snapshot: SNAPSHOT, history });
+  jest
+    .mocked(findLastBackup)
+    .mockResolvedValue({ from: CLAIM, snapshot: { ...SNAPSHOT, storedAs: CLAIM }, history });
   const files = [{ path: "db", type: "file", bytes: 8, modified: SNAPSHOT.time }];
   jest.mocked(askBackupAgent).mockResolvedValue(files);
   expect(await runWithJson("pvc", "files", "shop/data", "db")).toEqual({
