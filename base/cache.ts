@@ -11,7 +11,7 @@ const MAX_BYTES = 64 * 1024 * 1024;
 
 /** `$XDG_CACHE_HOME/pulumi-microvm/NAME`; by default below ~/.cache. */
 export function cacheDirectory(
-  name: "evaluations" | "trees" | "charts" | "modules-3" | "types",
+  name: "evaluations" | "trees" | "charts" | "modules-3" | "types" | "restic",
   environment: NodeJS.ProcessEnv = process.env,
 ): string {
   const base = environment["XDG_CACHE_HOME"] ?? "";

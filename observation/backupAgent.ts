@@ -4,9 +4,11 @@ import { finished } from "node:stream/promises";
 import type { z } from "zod";
 import { ProviderError, hasReason } from "../base/errors";
 import type { AgentRequest } from "../clients/backups/agent";
+import { readBackupSecrets, readBackupSettings } from "../clients/backups/installation";
 import { listReadyNodes } from "../clients/backups/placement";
 import { resticSnapshotList } from "../clients/backups/receipts";
 import type { StoredSnapshot } from "../clients/backups/receipts";
+import type { BucketAccess } from "../clients/backups/restic";
 import { ownCommand } from "../contract/commands";
 import { fromJson } from "../contract/json";
 import { isWorker } from "../contract/names";
@@ -16,10 +18,25 @@ import type { ReadContext } from "./connections";
 export interface BackupAgents {
   /** Writes the answer to `output`. `node`: the worker's name in Kubernetes. Default: any. */
   run(request: AgentRequest, output: Writable, node?: string): Promise<void>;
+  /** The address and the keys of their bucket. Undefined if they have none. */
+  readAccess(): Promise<BucketAccess | undefined>;
 }
 
-export function openBackupAgents(context: ReadContext): BackupAgents {
+async function readAccessInCluster(context: ReadContext): Promise<BucketAccess | undefined> {
+  const objects = context.pool.cluster().objects(context);
+  const [settings, { credentials }] = await Promise.all([
+    readBackupSettings(objects),
+    readBackupSecrets(objects),
+  ]);
+  return settings && { repository: settings.repository, credentials };
+}
+
+export function openBackupAgents(
+  context: ReadContext,
+  readAccess = () => readAccessInCluster(context),
+): BackupAgents {
   return {
+    readAccess,
     async run(request, output, node) {
       const { pool } = context;
       const workers = Object.entries(pool.cluster().config.members)

@@ -43,21 +43,23 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("list")
-    .description("list the backups of a PVC, or all PVCs that have backups")
-    .argument("[pvc]", "NAMESPACE/NAME", parseClaim)
+    .description("list the backups of a namespace or a PVC, or all PVCs that have backups")
+    .argument("[name]", "a namespace, or a PVC as NAMESPACE/NAME", parseSelection)
     .option("--json", "print the result as JSON")
-    .action(async (name: PvcName | undefined, flags: JsonFlag) => {
+    .action(async (name: PvcName | string | undefined, flags: JsonFlag) => {
       const { claimsSnapshotsCommand } = await import("../../operations/backups/claims/browse.js");
       end(await claimsSnapshotsCommand(terminal, name, await withStack(flags)));
     });
   claims
     .command("files")
-    .description("list the files in a backup, or fetch one file or directory to this machine")
+    .description("list the files in a backup, or get one file or directory back")
     .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
     .argument("[path]", "a file or directory in the PVC; default: all of it")
     .option("--snapshot <id>", "an ID from `pvc list`; default: the last backup", parseSnapshotId)
     .option("-o, --output <name>", "fetch it under this new name", parseNonEmptyText)
-    .addOption(new Option("--json", "print the list as JSON").conflicts("output"))
+    .addOption(new Option("--put-back", "put it back into the PVC").conflicts("output"))
+    .option("-y, --yes", "do not ask before --put-back replaces it")
+    .addOption(new Option("--json", "print the list as JSON").conflicts(["output", "putBack"]))
     .action(async (name: PvcName, path: string | undefined, flags: Partial<ClaimFilesFlags>) => {
       const { claimFilesCommand } = await import("../../operations/backups/claims/browse.js");
       end(await claimFilesCommand(terminal, name, path ?? "", await withStack(flags)));
@@ -134,7 +136,13 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
 }
 
 function collectSelection(text: string, earlier: string[] = []): string[] {
-  if (NAMESPACE.test(text) || toClaimName(text)) return [...new Set([...earlier, text])];
+  parseSelection(text);
+  return [...new Set([...earlier, text])];
+}
+
+function parseSelection(text: string): PvcName | string {
+  const name = NAMESPACE.test(text) ? text : toClaimName(text);
+  if (name !== undefined) return name;
   throw new InvalidArgumentError("It must be a namespace, or NAMESPACE/NAME.");
 }
 

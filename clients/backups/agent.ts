@@ -3,8 +3,8 @@ import { z } from "zod";
 import { BACKUP_FAULTS } from "./receipts";
 
 const claim = z.object({ namespace: z.string(), name: z.string() });
-/** The files of one PVC in a snapshot. `source` is the name that the PVC had then. */
-const inSnapshot = { snapshot: z.hex(), source: z.string() };
+/** Files of a snapshot, for a PVC. `source` is the name that their PVC has in the snapshot. */
+const fill = { snapshot: z.hex(), source: z.string(), into: claim, bytes: z.number() };
 
 /** All workers that get the same one give the PVCs of a namespace the same run. */
 const backupRun = z.object({ key: z.string(), time: z.iso.datetime() });
@@ -13,18 +13,25 @@ export type BackupRunRequest = z.infer<typeof backupRun>;
 export const agentRequest = z.discriminatedUnion("task", [
   /** The timer of the worker: does what is due. */
   z.object({ task: z.literal("tick") }),
-  /** Answers with the PVCs' repository, as `restic snapshots --json` does. */
+  /**
+   * Answers with the PVCs' repository, as `restic snapshots --json` does. Only for `status` and the
+   * last lines of a command: a worker has a warm cache, and a runner of CI has none.
+   */
   z.object({ task: z.literal("list") }),
   /** Backs up the namespaces of these PVCs (NAMESPACE/NAME). Answers with `ClaimOutcome[]`. */
   z.object({ task: z.literal("backup"), claims: z.array(z.string()), run: backupRun }),
   /** Runs the daily check, records its result, and answers with it. */
   z.object({ task: z.literal("check") }),
   /** Fills the volume of an interim PVC. Answers with `RestoreLosses`. */
-  z.object({ task: z.literal("restore"), ...inSnapshot, into: claim, bytes: z.number() }),
-  /** Answers with `BackupFile[]`: the path itself, and what it contains. */
-  z.object({ task: z.literal("files"), ...inSnapshot, path: z.string(), isRecursive: z.boolean() }),
-  /** Answers with the bytes of a file, or with a directory as an archive of tar. */
-  z.object({ task: z.literal("fetch"), ...inSnapshot, path: z.string(), isDirectory: z.boolean() }),
+  z.object({ task: z.literal("restore"), ...fill, files: z.number().optional() }),
+  /** Puts one path back into the volume that a PVC has. Answers with `PutBackResult`. */
+  z.object({
+    task: z.literal("putBack"),
+    ...fill,
+    files: z.number(),
+    path: z.string().refine((path) => path.split("/").every((name) => !/^\.{0,2}$/.test(name))),
+    replaces: z.boolean(),
+  }),
 ]);
 export type AgentRequest = z.infer<typeof agentRequest>;
 
@@ -48,11 +55,6 @@ export const restoreLosses = z.object({
 });
 export type RestoreLosses = z.infer<typeof restoreLosses>;
 
-export const backupFile = z.object({
-  /** In the PVC. Empty for its top directory. */
-  path: z.string(),
-  type: z.string(),
-  bytes: z.number(),
-  modified: z.string(),
-});
-export type BackupFile = z.infer<typeof backupFile>;
+/** `exists`: the path is there, and the request does not replace it. Nothing has changed. */
+export const putBackResult = z.enum(["done", "exists"]);
+export type PutBackResult = z.infer<typeof putBackResult>;

@@ -29,7 +29,8 @@ export function resticCause(stderr: string): string {
 export const NO_REPOSITORY_CAUSE = "the bucket no longer has this repository, or its backups";
 
 const LOCKED = /repository is already locked/;
-const REJECTED = /signature we calculated|access key id|access denied|HTTP response \(40[13]\)/i;
+const REJECTED =
+  /signature we calculated|signature validation failed|access key id|access denied|HTTP response \(40[13]\)/i;
 
 /** Whether the bucket's server has answered, and has refused the keys. */
 export const isBucketRejection = (cause: string): boolean => REJECTED.test(cause);

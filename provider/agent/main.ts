@@ -18,6 +18,8 @@ import { writeFileSync } from "node:fs";
 import { ProviderError } from "../../base/errors";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { agentRequest } from "../../clients/backups/agent";
+import { toScriptAdvice } from "../../clients/ssh/scriptAdvice";
+import { withoutCommandMarks } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import { performTask } from "./tasks";
 import { AGENT_RUN_DIRECTORY, openWorker } from "./worker";
@@ -26,7 +28,9 @@ import { AGENT_RUN_DIRECTORY, openWorker } from "./worker";
 const nonce = process.env["SCRIPT_NONCE"];
 
 function report(kind: "status" | "fail", ...fields: string[]): void {
-  const line = fields.map((field) => field.replace(/\s+/g, " ")).join("\t");
+  // The marks of a command mean nothing to another process.
+  const unmark = nonce === undefined ? withoutCommandMarks : toScriptAdvice;
+  const line = fields.map((field) => unmark(field).replace(/\s+/g, " ")).join("\t");
   process.stderr.write(nonce === undefined ? `${line}\n` : `${nonce} ${kind} ${line}\n`);
 }
 

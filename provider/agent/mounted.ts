@@ -1,6 +1,8 @@
 /** Runs restic on the files of one volume, which it sees at the path that the snapshots have. */
+import { statfsSync } from "node:fs";
 import { z } from "zod";
 import { claimPathInSnapshot } from "../../clients/backups/receipts";
+import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
 import { formatBytes } from "../../contract/sizes";
 
@@ -21,6 +23,15 @@ exec "$@" 9<&-`;
 export function mountedAs(directory: string, claim: string): string[] {
   const script = ["sh", "-c", MOUNT, "sh", directory, claimPathInSnapshot(claim)];
   return ["unshare", "--mount", "--propagation=slave", ...script];
+}
+
+const NFS_MAGIC = 0x6969;
+
+/** Adds the likely reason to an error of root in a volume of NFS. Returns any other one as it is. */
+export function nameSquashedRoot(directory: string, error: string): string {
+  const isDenied = /permission denied|operation not permitted/i.test(error);
+  if (!isDenied || unlessThrown(() => statfsSync(directory).type) !== NFS_MAGIC) return error;
+  return `its NFS export seems to squash root, but backups need no_root_squash: ${error}`;
 }
 
 const progress = z.object({

@@ -1,33 +1,25 @@
-/** Fills a new volume with the files of a snapshot, and verifies them. */
+/** Fills a new volume with the files of a snapshot. */
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
+import { runProgram } from "../../base/process";
 import type { Finished } from "../../base/process";
 import type { AgentRequest, RestoreLosses } from "../../clients/backups/agent";
 import { RESTIC_EXIT } from "../../clients/backups/restic";
 import { getPersistentVolume, getPvc, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import { RESTORING_CLAIM } from "../../contract/claimBackups";
 import { fromJson } from "../../contract/json";
-import { formatBytes } from "../../contract/sizes";
+import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } from "./filling";
+import type { FillJob, Filler } from "./filling";
 import { withWorkerLock } from "./lock";
 import { fromResticItem, parseStamp, pathBelow, toResticName, walkFiles } from "./moment/fileIndex";
-import { followResticProgress, mountedAs } from "./mounted";
-import { spareBytes, whileRoomLasts } from "./room";
 import { awaitVolumeDirectory } from "./volumes";
 import type { Worker } from "./worker";
 
 const MAX_LISTED_LOSSES = 1000;
 
 type RestoreRequest = Extract<AgentRequest, { task: "restore" }>;
-
-export interface RestoreJob extends Pick<RestoreRequest, "snapshot" | "source" | "bytes"> {
-  /** NAMESPACE/NAME of the PVC that gets the volume. */
-  title: string;
-  directory: string;
-  /** Whether other apps use the same file system. */
-  isShared: boolean;
-}
 
 /** It deletes what the snapshot lacks, so it takes only the interim PVC of a restore. */
 export async function restoreSnapshot(
@@ -41,34 +33,35 @@ export async function restoreSnapshot(
     throw new ProviderError("foreign", `no restore has made the PVC ${pvcTitle(request.into)}`);
   }
   const directory = await awaitVolumeDirectory(worker, volume);
-  const job = { ...request, title, directory, isShared: localVolumePath(volume) !== undefined };
+  const isShared = localVolumePath(volume) !== undefined;
+  const job = { ...request, files: request.files ?? 0, title, directory, isShared };
   return withWorkerLock(worker, volume.metadata.name, () => fillDirectory(worker, job));
 }
 
-type Filler = Pick<Worker, "restic" | "node" | "runDirectory" | "signal" | "status">;
-
-/** Throws the reason `no-room` before it writes, or if other apps take the room meanwhile. */
-export async function fillDirectory(worker: Filler, job: RestoreJob): Promise<RestoreLosses> {
-  const { directory, isShared, bytes } = job;
-  let room = isShared ? spareBytes(directory) : spareBytes(directory, 0);
+/** Returns when the files are on the disk. After the reason `no-room`, the directory is empty. */
+export async function fillDirectory(worker: Filler, job: FillJob): Promise<RestoreLosses> {
   // restic keeps what an interrupted restore has written.
-  await walkFiles(
-    directory,
-    worker.signal,
-    (_, stamp) => (room += parseStamp(stamp).allocatedBytes),
-  );
-  const place = isShared ? `${worker.node} can spare` : "its new volume has room for";
-  const lack = `the backup for ${job.title} has ${formatBytes(bytes)}, but ${place}`;
-  if (bytes > room) throw new ProviderError("no-room", `${lack} only ${formatBytes(room)}`);
-  if (!isShared) return restoreWhatIsIntact(worker, job);
-  return whileRoomLasts(directory, (isFull) =>
-    restoreWhatIsIntact({ ...worker, restic: worker.restic.until(isFull) }, job).finally(() => {
-      if (isFull.aborted) throw new ProviderError("no-room", `${lack} less by now`);
-    }),
-  );
+  const present = { bytes: 0, inodes: 0 };
+  await walkFiles(job.directory, worker.signal, (_, stamp) => {
+    present.bytes += parseStamp(stamp).allocatedBytes;
+    present.inodes += 1;
+  });
+  try {
+    const losses = await withRoomForFill(worker, job, present, (own) =>
+      restoreWhatIsIntact(own, job),
+    );
+    await syncVolume(worker, job);
+    return losses;
+  } catch (error) {
+    // The other apps need the room at once, and the provisioner needs some to delete the volume.
+    if (error instanceof ProviderError && error.reason === "no-room") {
+      await runProgram("find", [".", "-xdev", "-mindepth", "1", "-delete"], { cwd: job.directory });
+    }
+    throw error;
+  }
 }
 
-async function restoreWhatIsIntact(worker: Filler, job: RestoreJob): Promise<RestoreLosses> {
+async function restoreWhatIsIntact(worker: Filler, job: FillJob): Promise<RestoreLosses> {
   const first = await restorePass(worker, job);
   // The lock only keeps a pruning away. A killed one or a full bucket must not prevent a restore.
   let last = first.code === 0 ? first : await restorePass(worker, job, "--no-lock");
@@ -80,7 +73,7 @@ async function restoreWhatIsIntact(worker: Filler, job: RestoreJob): Promise<Res
   // A pass can find more losses, because restic names one hard link at a time.
   while (last.code !== 0) {
     const further = findLostItems(last.stderr, job).filter(([item]) => !lost.has(item));
-    if (further.length === 0) throw worker.restic.failure(last);
+    if (further.length === 0) throw explainFillFailure(worker, job, last);
     for (const [item, cause] of further) lost.set(item, cause);
     const excludes = await setLostItemsAside(worker, job, [...lost.keys()]);
     last = await restorePass(worker, job, "--no-lock", `--exclude-file=${excludes}`);
@@ -90,23 +83,14 @@ async function restoreWhatIsIntact(worker: Filler, job: RestoreJob): Promise<Res
 }
 
 /** A repeated pass downloads only what the volume lacks. */
-function restorePass(
-  { restic, status }: Filler,
-  { snapshot, source, directory, title }: RestoreJob,
-  ...more: string[]
-): Promise<Finished> {
-  const options = ["--json", "--verify", "--delete", "--sparse", ...more];
-  return restic.run(["restore", `${snapshot}:/data`, "--target=/data", ...options], {
-    wrapper: mountedAs(directory, source),
-    onLine: followResticProgress(`restoring ${title}`, status),
-  });
-}
+const restorePass = (worker: Filler, job: FillJob, ...more: string[]): Promise<Finished> =>
+  runResticRestore(worker, job, [`${job.snapshot}:/data`, "--target=/data", "--delete", ...more]);
 
 const itemError = z.object({ item: z.string(), error: z.object({ message: z.string() }) });
 const LOST_IN_BUCKET = /<(data|tree)\/[0-9a-f]+>|not found in repository/;
 
 /** The paths that the bucket cannot supply, with the causes. An error of the disk is none. */
-function findLostItems(stderr: string, { source }: RestoreJob): [string, string][] {
+function findLostItems(stderr: string, { source }: FillJob): [string, string][] {
   const top = `/${source}/`;
   return stderr.split("\n").flatMap((line): [string, string][] => {
     const { item = "", error } = fromJson(itemError, line) ?? {};
@@ -119,7 +103,7 @@ function findLostItems(stderr: string, { source }: RestoreJob): [string, string]
 /** Removes the lost items, because they can have holes. Returns a file that excludes them. */
 async function setLostItemsAside(
   { runDirectory, signal }: Filler,
-  { directory, source }: RestoreJob,
+  { directory, source }: FillJob,
   items: readonly string[],
 ): Promise<string> {
   const names = new Set(items.map(fromResticItem));

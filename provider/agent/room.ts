@@ -1,8 +1,8 @@
 /** Keeps backups and restores from filling a worker's disk. */
 import { statfsSync } from "node:fs";
 
-/** With a smaller share of its disk free, a kubelet evicts pods. */
-const RESERVED_SHARE = 0.15;
+/** With a smaller share of its blocks or inodes free, a kubelet evicts pods. */
+export const RESERVED_SHARE = 0.15;
 /** The apps write meanwhile. Work that has begun is given up at this share. */
 const LAST_SHARE = 0.1;
 const WATCH_MS = 250;
@@ -11,6 +11,12 @@ const WATCH_MS = 250;
 export function spareBytes(path: string, share = RESERVED_SHARE): number {
   const { bavail, blocks, bsize } = statfsSync(path);
   return Math.max(0, bavail - blocks * share) * bsize;
+}
+
+/** The same for the number of new files. Ceph, btrfs and some NFS servers state no limit. */
+export function spareInodes(path: string, share = RESERVED_SHARE): number {
+  const { ffree, files } = statfsSync(path);
+  return files === 0 || ffree < 0 ? Infinity : Math.max(0, Math.floor(ffree - files * share));
 }
 
 /** Runs work whose signal aborts as soon as the condition holds. */
@@ -33,4 +39,6 @@ export async function workUntil<T>(
 export const whileRoomLasts = <T>(
   path: string,
   work: (isFull: AbortSignal) => Promise<T>,
-): Promise<T> => workUntil(() => spareBytes(path, LAST_SHARE) === 0, work);
+  share = LAST_SHARE,
+): Promise<T> =>
+  workUntil(() => spareBytes(path, share) === 0 || spareInodes(path, share) === 0, work);

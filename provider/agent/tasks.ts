@@ -4,7 +4,7 @@ import type { AgentRequest } from "../../clients/backups/agent";
 import { resticSnapshot } from "../../clients/backups/receipts";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { backUpWorkerClaims } from "./backup";
-import { fetchFile, listFiles } from "./files";
+import { putBackIntoClaim } from "./putBack";
 import { restoreSnapshot } from "./restore";
 import { checkNow, runWhatIsDue } from "./tick";
 import type { Worker } from "./worker";
@@ -15,12 +15,12 @@ export async function performTask(
   request: AgentRequest,
   output: Writable,
 ): Promise<void> {
-  const answer = await perform(worker, request, output);
+  const answer = await perform(worker, request);
   if (answer !== undefined) output.write(JSON.stringify(answer));
 }
 
-/** Returns the answer, or undefined if the task has none in JSON. */
-async function perform(worker: Worker, request: AgentRequest, output: Writable): Promise<unknown> {
+/** Returns the answer, or undefined if the task has none. */
+async function perform(worker: Worker, request: AgentRequest): Promise<unknown> {
   switch (request.task) {
     case "tick":
       return runWhatIsDue(worker);
@@ -36,9 +36,7 @@ async function perform(worker: Worker, request: AgentRequest, output: Writable):
       return checkNow(worker);
     case "restore":
       return restoreSnapshot(worker, request);
-    case "files":
-      return listFiles(worker, request);
-    case "fetch":
-      return fetchFile(worker, request, output);
+    case "putBack":
+      return putBackIntoClaim(worker, request);
   }
 }

@@ -77,11 +77,14 @@ function readPem(section: Record<string, unknown>, key: string): Buffer {
 }
 
 /** A kubelet sees only the objects of its own pods, so the agent acts as another user. */
-function loginAsKubelet(file: string): KubeRequestSender {
+export function loginAsKubelet(file: string): KubeRequestSender {
   const { clusters, users } = kubeconfig.parse(parse(readFileSync(file, "utf8")));
   const [{ cluster }] = clusters;
   const [{ user }] = users;
+  const server = String(cluster["server"]);
   const identity = {
+    // k0s gives this address for its load balancer, and some versions of Node reject its certificate.
+    ...(new URL(server).hostname === "[::1]" && { servername: "localhost" }),
     ca: readPem(cluster, "certificate-authority"),
     cert: readPem(user, "client-certificate"),
     key: readPem(user, "client-key"),
@@ -95,7 +98,7 @@ function loginAsKubelet(file: string): KubeRequestSender {
         headers: { ...headers, "impersonate-user": BACKUP_USER },
         signal: AbortSignal.timeout(REQUEST_MS),
       };
-      const url = String(cluster["server"]) + path;
+      const url = server + path;
       const answer = await sendHttpRequest((done) => request(url, options, done), body);
       if (answer.status >= 300) throw parseKubeApiError(answer.status, answer.body);
       return answer;

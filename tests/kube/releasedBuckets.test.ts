@@ -51,8 +51,8 @@ describe.each(releasesWith(REPOSITORIES))("the bucket of %s", (commit, recording
     const all = await restic.listSnapshots();
     const ids = chooseClaimSnapshotsToForget(all, new Set(), retentionSchema.parse({}), Infinity);
     const left = groupByClaim(all.filter(({ id }) => !ids.includes(id)));
-    // Each backup has its receipt.
-    expect(["shop/notes", "shop/photos"].map((claim) => left.get(claim)?.length)).toEqual([2, 4]);
+    // Each backup has its receipt, and that of the former volume keeps the rest of its run.
+    expect(["shop/notes", "shop/photos"].map((claim) => left.get(claim)?.length)).toEqual([4, 4]);
   });
 
   test("has a backup of the cluster, with the marks of a recovery", async () => {

@@ -1,5 +1,6 @@
 /** Finds the backups of PVCs in the bucket, also those of PVCs that no longer exist. */
 import { ProviderError } from "../../../base/errors";
+import { withPrivateDirectory } from "../../../base/privateDirectory";
 import {
   chooseClaimSnapshot,
   describeClaimHistory,
@@ -10,6 +11,10 @@ import { isSnapshotIncomplete } from "../../../clients/backups/receipts";
 import type { ClaimSnapshot } from "../../../clients/backups/receipts";
 import { listBackedUpClaims } from "../../../clients/backups/renames";
 import type { BackedUpClaim } from "../../../clients/backups/renames";
+import type { BucketAccess, Restic, ResticPlace } from "../../../clients/backups/restic";
+import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../../clients/backups/resticErrors";
+import { listBackupRuns } from "../../../clients/backups/runs";
+import type { BackupRun } from "../../../clients/backups/runs";
 import {
   getPersistentVolume,
   getPvc,
@@ -18,42 +23,77 @@ import {
 } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
-import { listBucketSnapshots } from "../../../observation/backupAgent";
-import { requireBucket } from "./work";
+import { openLocalRestic, openRepositoryAt } from "../../stack/bucket";
+import { noBucketError } from "./work";
 import type { ClaimWork } from "./work";
 
 /** The backups of each PVC that has any, the oldest first. */
 export type BucketBackups = BackedUpClaim[];
 
+/** A `ClaimWork` is one. */
+export interface BucketWork extends Pick<ClaimWork, "agents" | "call"> {
+  /** Absent if the cluster does not answer. No PVC has a present volume then. */
+  objects?: ClaimWork["objects"];
+}
+
+async function withAccess<T>(
+  { agents, call: { signal } }: BucketWork,
+  use: (access: BucketAccess, place: ResticPlace) => Promise<T>,
+): Promise<T> {
+  const access = await agents.readAccess();
+  if (access === undefined) throw noBucketError();
+  return withPrivateDirectory((scratch) => use(access, { scratch, signal }));
+}
+
+/** Runs work with restic on this machine, in the repository of the PVCs. */
+export const withClaimRestic = <T>(
+  work: BucketWork,
+  use: (restic: Restic) => Promise<T>,
+): Promise<T> => withAccess(work, (access, place) => use(openLocalRestic(access, place)));
+
 const listings = new WeakMap<ClaimWork["agents"], Promise<BucketBackups>>();
 
 /** A command lists the bucket once, however many PVCs it restores. */
-export function listBucketBackups(work: ClaimWork): Promise<BucketBackups> {
+export function listBucketBackups(work: BucketWork): Promise<BucketBackups> {
   const listing = listings.get(work.agents) ?? readBucket(work);
   listings.set(work.agents, listing);
   return listing;
 }
 
-async function readBucket(work: ClaimWork): Promise<BucketBackups> {
-  await requireBucket(work);
+async function readBucket(work: BucketWork): Promise<BucketBackups> {
   work.call.status("reading the list of the backups");
-  const [snapshots, volumes] = await Promise.all([
-    listBucketSnapshots(work.agents),
-    listPersistentVolumes(work.objects),
+  const [{ restic, exists, snapshots }, volumes] = await Promise.all([
+    withAccess(work, (access, place) => openRepositoryAt(access, place, "")),
+    work.objects && listPersistentVolumes(work.objects),
   ]);
-  return listBackedUpClaims(snapshots, volumes);
+  if (exists) return listBackedUpClaims(snapshots, volumes);
+  const what = `${restic.repository}: ${NO_REPOSITORY_CAUSE}`;
+  throw new ProviderError("operation", what, adviseOnBucket(what));
+}
+
+function noBackupError(name: string): ProviderError {
+  const remedy = `To see all PVCs with backups, also deleted ones: ${ownCommand("pvc list")}`;
+  return new ProviderError("input", `the bucket has no backup of ${name}`, remedy);
+}
+
+/** The oldest first. Throws if the namespace has no backup. */
+export async function readNamespaceRuns(work: BucketWork, namespace: string): Promise<BackupRun[]> {
+  const runs = listBackupRuns(await listBucketBackups(work), namespace);
+  if (runs.length === 0) throw noBackupError(`the namespace ${namespace}`);
+  return runs;
 }
 
 /** Throws if the PVC has no backup. */
-export async function readClaimHistory(work: ClaimWork, name: PvcName): Promise<ClaimHistory> {
-  const [all, claim] = await Promise.all([listBucketBackups(work), getPvc(work.objects, name)]);
+export async function readClaimHistory(work: BucketWork, name: PvcName): Promise<ClaimHistory> {
+  const { objects } = work;
+  const [all, claim] = await Promise.all([
+    listBucketBackups(work),
+    objects && getPvc(objects, name),
+  ]);
   const found = all.find((one) => pvcTitle(one.name) === pvcTitle(name));
-  if (found === undefined) {
-    const remedy = `To see all PVCs with backups, also deleted ones: ${ownCommand("pvc list")}`;
-    throw new ProviderError("input", `the bucket has no backup of ${pvcTitle(name)}`, remedy);
-  }
+  if (found === undefined) throw noBackupError(pvcTitle(name));
   const volumeName = claim?.spec.volumeName;
-  const volume = volumeName ? await getPersistentVolume(work.objects, volumeName) : undefined;
+  const volume = objects && volumeName ? await getPersistentVolume(objects, volumeName) : undefined;
   return divideClaimHistory(found.snapshots, volume);
 }
 
@@ -64,14 +104,23 @@ export interface ChosenBackup {
   history: ClaimHistory;
 }
 
-/** `id`: its beginning. It can be the backup of any PVC. `asked`: the one that the user named. */
+/**
+ * `id`: the beginning of that of a backup of any PVC, or the ID of a run that has the PVC `asked`,
+ * which the user has named.
+ */
 export async function findBackupById(
-  work: ClaimWork,
+  work: BucketWork,
   id: string,
   asked: PvcName,
 ): Promise<ChosenBackup> {
-  const matches = (await listBucketBackups(work)).flatMap(({ name, snapshots }) =>
-    snapshots.filter((one) => one.id.startsWith(id)).map((snapshot) => ({ from: name, snapshot })),
+  const all = await listBucketBackups(work);
+  const ofRuns = listBackupRuns(all, asked.namespace)
+    .filter((run) => !run.isInferred && run.id === id)
+    .flatMap(({ backups }) => backups.get(asked.name) ?? []);
+  const isWanted = (one: ClaimSnapshot): boolean =>
+    ofRuns.length > 0 ? ofRuns.includes(one) : one.id.startsWith(id);
+  const matches = all.flatMap(({ name, snapshots }) =>
+    snapshots.filter(isWanted).map((snapshot) => ({ from: name, snapshot })),
   );
   // After a rename, two names have the same backup.
   const found = matches.find(({ from }) => pvcTitle(from) === pvcTitle(asked)) ?? matches[0];
@@ -86,7 +135,7 @@ export async function findBackupById(
 }
 
 /** The last complete backup of the present volume. If that has none, the one before the loss. */
-export async function findLastBackup(work: ClaimWork, from: PvcName): Promise<ChosenBackup> {
+export async function findLastBackup(work: BucketWork, from: PvcName): Promise<ChosenBackup> {
   const history = await readClaimHistory(work, from);
   const choice =
     history.own.length > 0 ? chooseOwnBackup(history) : chooseClaimSnapshot(history, true);

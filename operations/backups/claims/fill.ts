@@ -48,7 +48,7 @@ export async function fillInterimVolume(work: ClaimWork, fill: VolumeFill): Prom
   work.call.status(`restoring ${pvcTitle(fill.claim)} into a new volume`);
   try {
     const node = await awaitHolder(work, fill);
-    const what = { snapshot, source: fill.snapshot.storedAs.name, bytes: content?.bytes ?? 0 };
+    const what = { snapshot, source: fill.snapshot.storedAs.name, bytes: 0, ...content };
     const request = { task: "restore", ...what, into: { namespace, name } } as const;
     const losses = await askBackupAgent(work.agents, request, restoreLosses, node);
     if (losses.lost > 0) await fill.confirmLosses(losses);

@@ -47,7 +47,11 @@ export function withClaimWork<T>(
 
 export async function requireBucket({ objects }: ClaimWork): Promise<InstalledBackups> {
   const settings = await readBackupSettings(objects);
-  if (settings !== undefined) return settings;
+  if (settings === undefined) throw noBucketError();
+  return settings;
+}
+
+export function noBucketError(): ProviderError {
   const remedy = `To set the backups up, or to move them from K8up: ${ownCommand("backup setup")}`;
-  throw new ProviderError("input", "the site has no bucket for backups", remedy);
+  return new ProviderError("input", "the site has no bucket for backups", remedy);
 }

@@ -3,16 +3,15 @@ import { createWriteStream, existsSync } from "node:fs";
 import { join } from "node:path";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { knownRows, takeReading } from "../../../base/reading";
-import type { BucketAccess } from "../../../clients/backups/restic";
-import { BUCKET_IN_TREE, CLUSTER_REPOSITORY_END } from "../../../contract/backups";
+import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { compareByName, isBackupName, listBackups } from "../../../observation/backups";
 import type { BackupListing, ClusterBackup } from "../../../observation/backups";
 import { fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { stackSecrets } from "../../pulumi/config";
+import { findStackBucket, openRepositoryAt } from "../../stack/bucket";
 import { withStackCluster } from "../../stack/cluster";
-import { readSiteQuietly, tryFindStackSite } from "../../stack/site";
 import { readStackState } from "../../stack/state";
 import type { StackState } from "../../stack/state";
 import { CliError, EXIT } from "../../terminal/errors";
@@ -20,7 +19,6 @@ import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
-import { openRepositoryAt, readBucketAccess } from "./bucket";
 import { separateClusterLines } from "./lines";
 import { findBackupIdentities, listBackupsInBucket, verifyWithAnyKey } from "./search";
 import type { ClusterBackupSource } from "./search";
@@ -68,7 +66,7 @@ export async function withChosenBackup<T>(
     if (isFile) return open(backup, backup, keysOf(await readStackState(terminal, flags)));
     const { name, keys } = await withStackCluster(terminal, flags, async ({ context, state }) => {
       const listBucket = async (): Promise<ClusterBackupSource[]> => {
-        const access = await findBucket(terminal, flags, state);
+        const access = await findStackBucket(terminal, flags, state);
         if (access === undefined) return [];
         const place = { scratch, signal: context.signal };
         return listBackupsInBucket(await openRepositoryAt(access, place, CLUSTER_REPOSITORY_END));
@@ -79,24 +77,6 @@ export async function withChosenBackup<T>(
     });
     return open(join(scratch, name), name, keys);
   });
-}
-
-/**
- * Prefers the state, because a program may build its site without a file. Until the next `up`, only
- * the site file knows of a new bucket.
- */
-async function findBucket(
-  terminal: Terminal,
-  flags: StackFlags,
-  { config, declared }: StackState,
-): Promise<BucketAccess | undefined> {
-  const { backupRepository: repository, backupCredentials: credentials = {} } = config;
-  if (repository) return { repository, credentials };
-  if (declared === undefined || tryFindStackSite(flags) !== undefined) {
-    return readBucketAccess({ model: await readSiteQuietly(terminal, flags), flags });
-  }
-  if (repository === "") throw new Error(BUCKET_IN_TREE);
-  return undefined;
 }
 
 type Download = Pick<ClusterBackupSource, "name" | "fetch">;

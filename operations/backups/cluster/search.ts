@@ -11,12 +11,12 @@ import { parseVmMarks } from "../../../contract/vmMarks";
 import { listBackups } from "../../../observation/backups";
 import { fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
+import { openRepository } from "../../stack/bucket";
+import type { BucketSite, OpenRepository } from "../../stack/bucket";
 import { refuseRecovery, CliError, EXIT, errorText } from "../../terminal/errors";
 import { xdgConfigHome } from "../../terminal/passphrase";
 import { BackupKeyError, verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
-import { openRepository } from "./bucket";
-import type { BucketSite, OpenRepository } from "./bucket";
 import { chooseClusterLine } from "./lines";
 import type { AbandonedController, ClusterBackupName } from "./lines";
 

@@ -93,10 +93,13 @@ export function useAgentBench() {
       return { captured, atPause, snapshot: passes[captured.kind]?.id ?? "" };
     }
 
-    async function restore(snapshot: string, { bytes = 0, into = join(own, "restored") } = {}) {
+    async function restore(
+      snapshot: string,
+      { bytes = 0, files = 0, into = join(own, "restored") } = {},
+    ) {
       mkdirSync(into, { recursive: true });
       const job = { snapshot, source: "db", title: "shop/db", isShared: into.startsWith(disk) };
-      const losses = await fillDirectory(worker, { ...job, bytes, directory: into });
+      const losses = await fillDirectory(worker, { ...job, bytes, files, directory: into });
       return { losses, directory: into, files: describeFiles(into) };
     }
 

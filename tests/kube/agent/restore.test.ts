@@ -17,6 +17,36 @@ test.concurrent("a backup that does not fit is refused before anything is writte
   expect(readdirSync(into)).toEqual([]);
 });
 
+test.concurrent.each([
+  ["size=16M,nr_inodes=500", "seq 300 | xargs touch", 300, /300 files, .* only 12\d inodes$/],
+  ["size=16M,nr_inodes=500", "seq 220 | xargs mkdir", 0, /too few inodes for them$/],
+  ["size=16M,nr_inodes=500", "seq 300 | xargs mkdir", 0, /too few inodes for them$/],
+  ["size=4M", "for n in $(seq 480); do echo $n >$n; done", 480, /too few blocks for them$/],
+])("with %s, what `%s` has made leaves the disk its room", async (options, make, files, what) => {
+  const { disk, backUp, restore } = makeBench(make, `mount -t tmpfs -o ${options} tmpfs disk`);
+  const into = join(disk, "new");
+  const restoring = restore((await backUp()).snapshot, { bytes: 4 * files, files, into });
+  await expect(restoring).rejects.toMatchObject({ reason: "no-room" });
+  await expect(restoring).rejects.toHaveProperty("what", expect.stringMatching(what));
+  expect(readdirSync(into)).toEqual([]);
+});
+
+test.concurrent("a sparse file needs room only for its blocks", async () => {
+  const { disk, volume, backUp, restore } = makeBench("truncate -s 40M a; echo end >>a", SMALL);
+  const options = { bytes: 40 * MIB, files: 1, into: join(disk, "new") };
+  expect((await restore((await backUp()).snapshot, options)).files).toBe(describeFiles(volume));
+});
+
+test.concurrent("the restored files survive a power cut", async () => {
+  const mount = "truncate -s 16M image; mkfs.ext4 -q image; mount -o loop image disk";
+  const { own, disk, volume, backUp, restore } = makeBench("seq 9999 >a; sync -f .", mount);
+  const before = describeFiles(volume);
+  await restore((await backUp()).snapshot, { into: join(disk, "new") });
+  // The image has only what the file system has written to its disk.
+  sh("cp image cut; umount disk; mount -o loop cut disk", own);
+  expect(describeFiles(join(disk, "new"))).toBe(before);
+});
+
 test.concurrent("a repeated restore counts what it has written, and removes the rest", async () => {
   const { disk, volume, backUp, restore } = makeBench("head -c 6M /dev/urandom >film", SMALL);
   sh("mkdir new; head -c 5M volume/film >new/film; echo other >new/other", disk);

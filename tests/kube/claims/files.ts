@@ -4,6 +4,7 @@ import {
   readFileSync,
   readdirSync,
   readlinkSync,
+  rmSync,
   statSync,
   symlinkSync,
 } from "node:fs";
@@ -48,6 +49,36 @@ export function testFiles() {
     const [first] = snapshotIds(await space.run("pvc list browse/data"));
     await space.run(`pvc files browse/data --snapshot ${first} -o ${home}/all`);
     expect(readFiles(join(home, "all"))).toEqual({ ...files, "etc/app.conf": "first" });
+  });
+
+  test.concurrent("list and files need only the bucket", async () => {
+    const { space, home } = await createWithFiles("no-cluster", {});
+    const down = { request: () => Promise.reject(new Error("no controller answers")) };
+    const agents = { ...space.agents, run: down.request };
+    const run = async (line: string) => {
+      const { code, text } = await cluster.run(line.split(" "), agents, down);
+      expect([code, text]).toEqual([0, expect.stringContaining("only the bucket is read")]);
+      return text;
+    };
+    expect(await run("pvc list")).toContain("no-cluster/data: 1 backup");
+    expect(await run("pvc list no-cluster/data")).toMatch(/bytes {2}complete\n$/);
+    const runs = await run("pvc list no-cluster");
+    expect(runs).toMatch(/UTC {2}data {2}1 file, 5 bytes {2}complete {2}one moment\n$/);
+    await run(`pvc files no-cluster/data --snapshot ${snapshotIds(runs).join()} -o ${home}/all`);
+    expect(readFiles(join(home, "all"))).toEqual({ "etc/app.conf": "first" });
+  });
+
+  test.concurrent("files puts a file back, and asks before it replaces one", async () => {
+    const { space } = await createWithFiles("put-back", { lost: "lost" });
+    rmSync(join(await space.write("data", { "etc/app.conf": "broken", new: "new" }), "lost"));
+    const putBack = (words: string, exitCode = 0) =>
+      space.run(`pvc files put-back/data --put-back ${words}`, exitCode);
+    expect(await putBack("lost")).toContain("put-back/data has lost of the backup");
+    expect(await putBack("etc/app.conf", 2)).toContain("--yes");
+    expect(await putBack("/", 2)).toContain("pvc restore put-back/data");
+    expect(await space.read("data")).toMatchObject({ "etc/app.conf": "broken" });
+    await putBack("etc/app.conf --yes");
+    expect(await space.read("data")).toEqual({ "etc/app.conf": "first", lost: "lost", new: "new" });
   });
 
   test.concurrent("files takes odd names, and prints no control character", async () => {

@@ -67,6 +67,7 @@ class BackupCluster {
   });
   private server!: Cluster;
   private readonly path = process.env["PATH"];
+  private readonly cache = process.env["XDG_CACHE_HOME"] ?? "";
 
   get objects(): KubeRestClient {
     return this.storage.objects;
@@ -81,6 +82,7 @@ class BackupCluster {
     const disk = "#!/bin/sh\necho ext4 100000 20000\n";
     writeFileSync(join(this.directory, "df"), disk, { mode: 0o755 });
     process.env["PATH"] = [this.directory, await ensureRestic(), this.path].join(delimiter);
+    process.env["XDG_CACHE_HOME"] = join(this.directory, "cache");
     this.server = await startCluster();
     this.api = this.server.access;
     const controllers = ["resourcequota-controller"];
@@ -93,6 +95,7 @@ class BackupCluster {
 
   async stop() {
     process.env["PATH"] = this.path;
+    process.env["XDG_CACHE_HOME"] = this.cache;
     this.storage.stop();
     await this.server.stop();
     rmSync(this.directory, { recursive: true, force: true, maxRetries: 3 });
@@ -139,7 +142,7 @@ class BackupCluster {
       await performTask({ ...worker, status: () => undefined }, request, output);
       await finished(output.end(), { readable: false });
     };
-    return { run };
+    return { run, readAccess: async () => (await readBackupSettings(this.objects)) && access };
   }
 
   /** Runs `pulumi-microvm WORDS`. `text` has both outputs. */

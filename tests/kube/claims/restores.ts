@@ -1,4 +1,5 @@
 /** A restore that is cut or fails leaves the data of the claim, and can be repeated. */
+import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
@@ -76,6 +77,7 @@ export function testRestores() {
     await cluster.storage.sh(/kubectl .*/.exec(text)?.[0] ?? "false");
 
     const withLatePod: BackupAgents = {
+      ...space.agents,
       async run(request, ...rest) {
         if (request.task === "restore") await space.addApp("late", ["data"]);
         return space.agents.run(request, ...rest);
@@ -137,9 +139,12 @@ export function testRestores() {
   );
 
   test.concurrent("a backup that does not fit is refused, and leaves nothing behind", async () => {
-    const space = await afterLoss("no-room", { large: "x".repeat(cluster.spareBytes + 2 ** 20) });
+    const space = await afterLoss("no-room", {
+      large: randomBytes((cluster.spareBytes + 2 ** 20) / 2).toString("hex"),
+    });
     // An `up` during a restore gives its volume the policy Retain.
     const retaining: BackupAgents = {
+      ...space.agents,
       async run(request, ...rest) {
         if (request.task !== "restore") return space.agents.run(request, ...rest);
         const volume = await cluster.storage.volumeOf(request.into);

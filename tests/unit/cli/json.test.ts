@@ -10,6 +10,7 @@ import {
   findLastBackup,
   listBucketBackups,
   readClaimHistory,
+  withClaimRestic,
 } from "../../../operations/backups/claims/bucket";
 import { END, refresh, step } from "../operations/plan/eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
@@ -19,7 +20,7 @@ jest.mock("../../../operations/backups/cluster/archive");
 jest.mock("../../../observation/backupAgent");
 jest.mock("../../../clients/backups/installation", () => ({
   ...jest.requireActual<object>("../../../clients/backups/installation"),
-  readBackupSettings: () => ({}),
+  readBackupSettings: () => Promise.resolve({}),
 }));
 jest.mock("../../../operations/backups/claims/bucket");
 jest.mock("../../../operations/stack/releasedVolumes", () => ({
@@ -142,7 +143,7 @@ test("pvc files", async () => {
     .mocked(findLastBackup)
     .mockResolvedValue({ from: CLAIM, snapshot: { ...SNAPSHOT, storedAs: CLAIM }, history });
   const files = [{ path: "db", type: "file", bytes: 8, modified: SNAPSHOT.time }];
-  jest.mocked(askBackupAgent).mockResolvedValue(files);
+  jest.mocked(withClaimRestic).mockResolvedValue(files);
   expect(await runWithJson("pvc", "files", "shop/data", "db")).toEqual({
     code: 0,
     json: { claim: "shop/data", snapshot: SNAPSHOT.id, files },

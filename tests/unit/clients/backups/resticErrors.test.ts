@@ -4,6 +4,7 @@ import { adviseOnBucket, resticCause } from "../../../../clients/backups/resticE
 const RETRY = "returned error, retrying after 1.493167192s";
 const SIGNATURE = "The request signature we calculated does not match the signature you provided.";
 const UNKNOWN_KEY = "The AWS Access Key Id you provided does not exist in our records.";
+const OF_BACKBLAZE = "Signature validation failed";
 const UNAUTHORIZED = "unexpected HTTP response (401): 401 Unauthorized";
 const LOCKED =
   "unable to create lock in backend: " +
@@ -16,6 +17,7 @@ const DENIED = "open /data/file: permission denied";
 test.each([
   [`Stat(<config/>) ${RETRY}: Stat: ${SIGNATURE}\n`, SIGNATURE, "the right keys"],
   [`Stat(<config/>) ${RETRY}: Stat: ${UNKNOWN_KEY}\n`, UNKNOWN_KEY, "the right keys"],
+  [`Stat(<config/>) ${RETRY}: Stat: ${OF_BACKBLAZE}\n`, OF_BACKBLAZE, "the right keys"],
   [`Stat(<config/>) failed: ${UNAUTHORIZED}\n`, UNAUTHORIZED, "the right keys"],
   ["Fatal: wrong password or no key found", "wrong password", "BACKUP_PASSWORD"],
   [LOCK_ERROR, LOCKED, "the lock expires"],

@@ -10,10 +10,8 @@ import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../../../operations/backups/cluster/archive";
 import { backupTime, backupVerifyCommand } from "../../../../../operations/backups/cluster/backup";
 import { withChosenBackup } from "../../../../../operations/backups/cluster/choice";
-import {
-  openRepositoryAt,
-  readBucketAccess,
-} from "../../../../../operations/backups/cluster/bucket";
+import { BACKUP_SECRETS } from "../../../../../contract/backups";
+import { openRepositoryAt } from "../../../../../operations/stack/bucket";
 import { readSiteQuietly, tryFindStackSite } from "../../../../../operations/stack/site";
 import { readStackState } from "../../../../../operations/stack/state";
 import { stackSecrets } from "../../../../../operations/pulumi/config";
@@ -39,9 +37,9 @@ jest.mock("../../../../../provider/commands/restore", () => ({
 }));
 jest.mock("../../../../../operations/pulumi/config", () => ({ stackSecrets: jest.fn() }));
 jest.mock("../../../../../operations/stack/state", () => ({ readStackState: jest.fn() }));
-jest.mock("../../../../../operations/backups/cluster/bucket", () => ({
+jest.mock("../../../../../operations/stack/bucket", () => ({
+  ...jest.requireActual<object>("../../../../../operations/stack/bucket"),
   openRepositoryAt: jest.fn(),
-  readBucketAccess: jest.fn(),
 }));
 jest.mock("../../../../../operations/stack/site", () => ({
   readSiteQuietly: jest.fn(),
@@ -403,8 +401,10 @@ describe("without a file and a key", () => {
     "the site file tells of the bucket if the state has %j for it",
     async (backupRepository) => {
       setUp("KEY", new Map(), { backupRepository });
+      jest.mocked(stackSecrets).mockResolvedValue(new Map([[BACKUP_SECRETS.password, "x"]]));
       jest.mocked(tryFindStackSite).mockReturnValueOnce({});
-      jest.mocked(readBucketAccess).mockResolvedValueOnce({ repository: "s3:x" });
+      const cluster = { backup: { bucket: { address: "s3:https://s3.example.org/b" } } };
+      jest.mocked(readSiteQuietly).mockResolvedValueOnce({ cluster });
       const snapshots = [{ id: "1", paths: ["/20261221T030000Z.tar.gz.age"] }];
       jest.mocked(openRepositoryAt).mockResolvedValue({ snapshots });
       await expect(verify()).rejects.toThrow("only the bucket has the newest backup");
