@@ -23,6 +23,7 @@ import { measureNoop } from "./noop";
 import { parseOptions, type Options } from "./options";
 import { Ours } from "./ours";
 import { Stack } from "./stack";
+import { measureRestore, restoreTable } from "./restore";
 import { measureStarts } from "./starts";
 import { measureTraffic, trafficTable } from "./traffic/measure";
 import { measureTree, treeTable } from "./tree";
@@ -50,6 +51,8 @@ async function figures(options: Options): Promise<string> {
       return print(await measureTraffic(options), trafficTable);
     case "backups":
       return print(await measureBackups(options), backupsTable);
+    case "restore":
+      return print(await measureRestore(options), restoreTable);
     case "starts":
       return print(startFiguresOf(await measured(measureStarts)), startTable);
     case "evaluation":
