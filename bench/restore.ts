@@ -125,7 +125,9 @@ async function timed(work: () => Promise<unknown>): Promise<Omit<RestoreFigure, 
   };
 }
 
-/** The ratios are to the first row. */
+const NAME_WIDTH = 24;
+
+/** The ratios are to the first row. `cpu`: processor seconds. */
 export function restoreTable(figures: readonly RestoreFigure[]): string {
   const { seconds = NaN, processorSeconds = NaN } = figures[0] ?? {};
   const toRow = (one: RestoreFigure): number[] => [
@@ -135,7 +137,10 @@ export function restoreTable(figures: readonly RestoreFigure[]): string {
     one.processorSeconds / processorSeconds,
   ];
   return aligned([
-    ["", "seconds", "ratio", "processor seconds", "ratio"],
-    ...figures.map((one) => [one.name, ...toRow(one).map((figure) => String(rounded(figure)))]),
+    ["".padEnd(NAME_WIDTH), "seconds", "ratio", "cpu", "ratio"],
+    ...figures.map((one) => [
+      one.name.padEnd(NAME_WIDTH),
+      ...toRow(one).map((figure) => String(rounded(figure))),
+    ]),
   ]);
 }

@@ -34,6 +34,8 @@ export const BACKUP_FAULTS = [
   "pause",
   // Not of one moment: something writes that the worker cannot pause.
   "writer",
+  // It uses data that the bucket has lost.
+  "damaged",
   // Refused: another cluster has given the PVC a later volume.
   "stale",
   "error",

@@ -20,6 +20,7 @@ const CLUSTER = "backup of the cluster";
 const BUCKET = "store of the backups";
 const AGAIN = `Then check again: ${ownCommand("pvc check")}`;
 const EXCLUDE = `If it needs no backup, add the annotation ${BACKUP_ANNOTATION}: "false" to it.`;
+const REPAIR = `Repair the repository: ${CLAIM_BACKUPS_PAGE}#repair-a-damaged-repository`;
 const XFS = `${DOCS}/operations.md#give-local-volumes-another-disk`;
 const DUMP = `the app write a dump, and exclude its live files: ${CLAIM_BACKUPS_PAGE}#databases`;
 
@@ -76,6 +77,8 @@ function describeAttempt(claim: string, { result, fault, cause = "" }: AttemptRe
         "Run all pods that write to it on one worker, and end any other writer.",
         `Or let ${DUMP}`,
       ];
+    case "damaged":
+      return ["It cannot be read back, because it shares data with a damaged backup.", REPAIR];
     case "stale":
       return [
         "Another cluster has given this PVC a later volume, so its data here may be stale.",
@@ -188,7 +191,7 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         "backup",
         BUCKET,
         `A backup is damaged, or cannot be read back: ${fault.cause}`,
-        `Repair it with restic: ${CLAIM_BACKUPS_PAGE}#repair-a-damaged-repository`,
+        REPAIR,
         AGAIN,
       );
     case "site":

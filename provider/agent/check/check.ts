@@ -41,6 +41,7 @@ import {
 import { CLUSTER_REPOSITORY_END, SITE_REPOSITORY_END } from "../../../contract/backups";
 import type { BackupRetention } from "../../../contract/backups";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../../contract/vmMarks";
+import { isClaimsDamage } from "./damage";
 import { findMissedMembers } from "./members";
 import { callMonitor } from "./monitor";
 import { findDamage, pruneRepository } from "./repository";
@@ -66,6 +67,8 @@ export interface DailyCheckInput {
 interface Check extends DailyCheckInput {
   /** It begins with what the last check has left, and each part adds to it. */
   result: BackupCheckResult;
+  /** It has read today's share of the PVCs' backups, or has found damage there. */
+  hasReadClaims: boolean;
 }
 
 const PARTS: Record<string, (check: Check) => Promise<void>> = {
@@ -83,7 +86,8 @@ const PARTS: Record<string, (check: Check) => Promise<void>> = {
 /** Rejects only if it cannot read or write its result. The last one then becomes overdue. */
 export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheckResult> {
   const { objects, settings, status } = input;
-  const { nextShare = 1, writersChecked, pruned = {} } = (await readCheckResult(objects)) ?? {};
+  const last = await readCheckResult(objects);
+  const { nextShare = 1, writersChecked, pruned = {} } = last ?? {};
   const result: BackupCheckResult = {
     time: "",
     faults: [],
@@ -93,13 +97,18 @@ export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheck
     writersChecked,
     pruned,
   };
+  const check: Check = { ...input, result, hasReadClaims: false };
   for (const [part, run] of Object.entries(PARTS)) {
     status(`checking ${part}`);
-    const done = await takeReading(part, run({ ...input, result }));
+    const done = await takeReading(part, run(check));
     if (done.isRead) continue;
     result.faults.push({ kind: "broken", cause: `it has not checked ${part}: ${done.reason}` });
   }
   if (!result.faults.some(({ kind }) => REPEATS_SHARE.includes(kind))) result.nextShare += 1;
+  // The backups rely on this fault, so an outage of the bucket must not clear it.
+  if (!check.hasReadClaims) {
+    result.faults.unshift(...(last?.faults.filter(isClaimsDamage) ?? []));
+  }
   result.faults = result.faults.slice(0, MAX_FAULTS).map(shortenCause);
   result.time = new Date().toISOString();
   await patchObject(objects, CHECK_RESULT_API, { data: { result: JSON.stringify(result) } });
@@ -120,7 +129,9 @@ async function checkClaimBackups(check: Check): Promise<void> {
   const volumes = await listPersistentVolumes(objects);
   const { faults = [] } = judgeClaimBackups({ settings, claims, volumes, snapshots }, Date.now());
   result.faults.push(...faults);
-  if (!(await readBack(check, "claims", restic, shareWords(check)))) return;
+  const isIntact = await readBack(check, "claims", restic, shareWords(check));
+  check.hasReadClaims = true;
+  if (!isIntact) return;
   const bound = new Set(claims.map(({ spec }) => spec.volumeName));
   await pruneIfDue(check, "claims", restic, (all, retention) =>
     chooseClaimSnapshotsToForget(all, bound, retention, Date.now()),

@@ -16,7 +16,8 @@ import { makeProgram } from "../../../cli/program";
 import { safeLine } from "../../../operations/terminal/escape";
 import { makeStdioTerminal, withCompletedCommands } from "../../../operations/terminal/terminal";
 import { wrapForTerminal } from "../../../operations/terminal/wrap";
-import { fillScriptCommands } from "../../../clients/ssh/scriptAdvice";
+import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../../clients/backups/resticErrors";
+import { fillScriptCommands, toScriptAdvice } from "../../../clients/ssh/scriptAdvice";
 import {
   COMMAND_MARK,
   ownCommand,
@@ -121,6 +122,12 @@ test("a script chooses a command for its machine, and cannot compose one", () =>
   expect(filled("Check: {k0s-log}")).toBe(`Check: ${OWN} --stack=dev ssh kc1 journalctl -u k0s`);
   const forged = "{purge kw1} {keep-key a; reboot} pulumi-microvm ssh NAME ls";
   expect(filled(forged)).toBe(forged);
+});
+
+test("the remedy of the backups' agent leaves its process without marks, and stays usable", () => {
+  const sent = toScriptAdvice(`${adviseOnBucket(NO_REPOSITORY_CAUSE)} ${ownCommand("up")}`);
+  expect(JSON.stringify([sent])).toMatch(/^[ -~]+$/);
+  expect(shown(fillScriptCommands(sent, "kw1"))).toContain(`${OWN} --stack=dev backup setup`);
 });
 
 describe("the source of the product", () => {

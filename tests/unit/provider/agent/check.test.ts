@@ -139,6 +139,8 @@ test("damage is not pruned, and its share is repeated until it is repaired", asy
   fail(/^pvcs check/);
   expect(await check()).toMatchObject({ kinds: ["damaged"], nextShare: 1 });
   expect(called(/^pvcs (forget|prune)/)).toEqual([]);
+  fail(/^pvcs cat/);
+  expect((await check()).kinds).toEqual(["damaged", "store"]);
   fail(/nothing/);
   expect(await check()).toMatchObject({ kinds: [], nextShare: 2 });
 });
