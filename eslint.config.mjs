@@ -92,7 +92,7 @@ const LAYERS = [
 ];
 /** The same for the folders of clients/. */
 const CLIENTS = [
-  ["git", "flux", "helm", "backups", "readiness"],
+  ["git", "flux", "helm", "backups", "owed", "readiness"],
   ["k0s"],
   ["kube"],
   ["host"],

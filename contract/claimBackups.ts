@@ -15,7 +15,7 @@ export const STOPPED_MEMBERS_SETTING = "STOPPED_CLUSTER_MEMBERS";
 
 export const CLAIM_BACKUPS_PAGE = `${DOCS}/backups.md`;
 
-/** Annotates the new volume of an unfinished restore, and its interim claim: NAMESPACE/CLAIM. */
+/** Annotates the interim claim through which a restore fills a volume: NAMESPACE/CLAIM. */
 export const RESTORING_CLAIM = "pulumi-microvm/restoring";
 /** Annotates a volume with the ID of the snapshot that has filled it. */
 export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
@@ -33,6 +33,10 @@ export const CLAIM_ACCEPTED = "pulumi-microvm/accepted";
 export const MOVED_FROM = "pulumi-microvm/moved-from";
 /** Annotates a volume that was given back, and a claim whose `volumeName` we have set. */
 export const REATTACHED = "pulumi-microvm/reattached";
+/** Annotates a volume that we have reserved for a claim, until it is bound. */
+export const PV_REATTACHING = "pulumi-microvm/reattaching";
+/** Annotates a volume that we took from its claim. The value names the other volume. */
+export const REPLACED_BY = "pulumi-microvm/replaced-by";
 
 /** Annotates a restored volume with the number of items that its backup had lost. */
 export const RESTORED_WITHOUT = "pulumi-microvm/restored-without";

@@ -33,6 +33,8 @@ import {
   pvcTitle,
 } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
+import { listOwedData } from "../clients/owed/records";
+import type { OwedData } from "../contract/owedData";
 import type { ClusterMember } from "../contract/resources/config";
 import { hasOurK8up, observeClaimBackups, observeDailyCheck } from "./claimBackups";
 import type { DailyCheck } from "./claimBackups";
@@ -49,6 +51,8 @@ export interface AppsStatus {
   unready: Reading<UnreadyWorkload[]>;
   /** Those that have a volume. */
   claims: Reading<ClaimStatus[]>;
+  /** The PVCs that wait for their data. */
+  owed: Reading<OwedData[]>;
   terminatingClaims: Reading<TerminatingClaim[]>;
   /** One reading for each other kind. */
   terminating: Reading<TerminatingObject[]>[];
@@ -76,6 +80,7 @@ export const unreadApps = (unread: UnreadPart): AppsStatus => ({
   stalls: unread,
   unready: unread,
   claims: unread,
+  owed: unread,
   terminatingClaims: unread,
   terminating: [unread],
   backups: unread,
@@ -127,6 +132,7 @@ export async function readAppsStatus(
     return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
+  const owing = takeReading("the PVCs that wait for data", listOwedData(objects));
   const installed = readBackupSettings(objects);
   const withBucket = <T>(read: (settings: InstalledBackups) => Promise<T>) =>
     installed.then((settings) => settings && read(settings));
@@ -160,6 +166,7 @@ export async function readAppsStatus(
     stalls,
     unready: await withAppsOnSilentNodes(context, unready, knownValue(stalls) ?? []),
     claims,
+    owed: await owing,
     terminatingClaims,
     terminating,
     backups,

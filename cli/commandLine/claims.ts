@@ -3,7 +3,7 @@ import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
 import type { ClaimFilesFlags } from "../../operations/backups/claims/browse";
-import type { ClaimRestoreFlags } from "../../operations/backups/claims/command";
+import type { ClaimRestoreFlags } from "../../operations/backups/claims/restore";
 import type { ClaimMoveFlags } from "../../operations/backups/claims/move/command";
 import type { PvcRescueFlags } from "../../operations/backups/claims/rescue/command";
 import type { JsonFlag } from "../../operations/terminal/terminal";
@@ -66,19 +66,26 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     });
   claims
     .command("restore")
-    .description("restore the files of PVCs from backups, into new volumes")
-    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
+    .description(
+      "take a namespace or a PVC back to a backup, or give it the data that it waits for",
+    )
+    .argument("<names...>", "namespaces, or PVCs as NAMESPACE/NAME", collectSelection)
+    .option(
+      "--to <run>",
+      'for a namespace: an ID from `pvc list`, or a time in UTC such as "2027-01-31 02:15"',
+      parseNonEmptyText,
+    )
     .option(
       "--snapshot <id>",
       "an ID from `pvc list`, of any PVC; for a PVC that has lost its volume, " +
         "the default is the last backup of that volume",
       parseSnapshotId,
     )
-    .option("--from <pvc>", "take the last backup of another PVC, as after a rename", parseClaim)
+    .option("--from <pvc>", "take the last backup of another PVC", parseClaim)
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
-    .action(async (names: PvcName[], flags: Partial<ClaimRestoreFlags>) => {
-      const { claimsRestoreCommand } = await import("../../operations/backups/claims/command.js");
+    .action(async (names: string[], flags: Partial<ClaimRestoreFlags>) => {
+      const { claimsRestoreCommand } = await import("../../operations/backups/claims/restore.js");
       end(await claimsRestoreCommand(terminal, names, await withStack(flags)));
     });
   claims
@@ -106,11 +113,11 @@ export function addClaimCommands(program: Command, context: CliContext): void {
   claims
     .command("accept")
     .description(
-      "if a PVC has a new volume and you want no restore: keep its present data, and back it up",
+      "if you want no restore: keep the present data of a PVC, end its wait, and back it up",
     )
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .action(async (names: PvcName[]) => {
-      const { claimsAcceptCommand } = await import("../../operations/backups/claims/command.js");
+      const { claimsAcceptCommand } = await import("../../operations/backups/claims/accept.js");
       end(await claimsAcceptCommand(terminal, names, await shared()));
     });
   addReattachCommand(claims, context);

@@ -8,7 +8,7 @@
 import { z } from "zod";
 import { DAY_MS } from "../../base/wait";
 import type { BackupSettings } from "../../contract/backups";
-import { RESTORING_CLAIM } from "../../contract/claimBackups";
+import { CLAIM_ACCEPTED, RESTORING_CLAIM } from "../../contract/claimBackups";
 import { isVolumeReleased, pvcTitle } from "../kube/volumes";
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
 import {
@@ -79,8 +79,6 @@ export interface ClaimBackups {
   claims: Record<string, ClaimBackup>;
   /** Absent if the bucket was not read. */
   faults?: JudgedFault[];
-  /** The PVCs whose restore has not ended. */
-  restoring: string[];
 }
 
 export interface BackupFacts {
@@ -106,9 +104,6 @@ export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups
   const { settings, claims, volumes, snapshots } = facts;
   const stored = followClaimRenames(snapshots ?? [], volumes);
   const byName = new Map(volumes.map((one) => [one.metadata.name, one]));
-  const restoring = [...claims, ...volumes].flatMap(
-    ({ metadata }) => metadata.annotations[RESTORING_CLAIM] ?? [],
-  );
   const rows: ClaimBackups["claims"] = {};
   const faults: JudgedFault[] = [];
   for (const pvc of claims) {
@@ -118,8 +113,8 @@ export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups
     const isExcluded = needsNoBackup(pvc, settings) || RESTORING_CLAIM in pvc.metadata.annotations;
     const isJudged = !isExcluded && pvc.metadata.deletionTimestamp === undefined;
     if (volume === undefined) {
-      const awaitsData = isJudged && title !== settings.giteaClaim && !restoring.includes(title);
-      if (awaitsData && attempts.some(({ snapshot }) => snapshot)) {
+      const awaitsData = isJudged && title !== settings.giteaClaim;
+      if (awaitsData && attempts.some((one) => one.snapshot && !isGivenUp(one, pvc))) {
         faults.push({ kind: "unbound", claim: title });
       }
       continue;
@@ -132,8 +127,12 @@ export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups
     };
     if (isJudged) faults.push(...judgeClaim(bound, facts, now));
   }
-  return { claims: rows, ...(snapshots && { faults }), restoring: [...new Set(restoring)] };
+  return { claims: rows, ...(snapshots && { faults }) };
 }
+
+/** Whether the user has since said that the PVC goes on without the data of this backup. */
+const isGivenUp = ({ time }: { time: string }, { metadata }: KubePvc): boolean =>
+  Date.parse(time) < Date.parse(metadata.annotations[CLAIM_ACCEPTED] ?? "");
 
 function joinClaim(
   pvc: KubePvc,
@@ -187,11 +186,11 @@ function findSecondWriter(
 }
 
 function findReplacedVolume(
-  { title, history }: BoundClaim,
+  { title, pvc, history }: BoundClaim,
   { settings, volumes }: BackupFacts,
 ): JudgedFault | undefined {
   const lost = findUnrestoredSnapshot(history.unrestored);
-  if (lost === undefined || title === settings.giteaClaim) return undefined;
+  if (lost === undefined || isGivenUp(lost, pvc) || title === settings.giteaClaim) return undefined;
   const released = volumes
     .filter((one) => isVolumeReleased(one) && pvcTitle(one.spec.claimRef) === title)
     .map(({ metadata }) => metadata.name)

@@ -13,6 +13,7 @@ import {
   pvcTitle,
 } from "../kube/volumes";
 import type { KubePvc, PersistentVolume } from "../kube/volumes";
+import { listOwedData } from "../owed/records";
 import { needsNoBackup } from "./installation";
 
 export interface PlacedClaim {
@@ -20,6 +21,8 @@ export interface PlacedClaim {
   volume: PersistentVolume;
   /** Undefined if no ready worker is known to have the volume. */
   node: string | undefined;
+  /** How many PVCs of its namespace wait for their data. They get no backup, so a run lacks them. */
+  owedSiblings: number;
 }
 
 const podNode = z.object({ nodeName: z.string().default("") });
@@ -55,16 +58,17 @@ export async function listReadyNodes(objects: ObjectApi): Promise<KubeObject[]> 
 /** A pod that is still `Pending` can run its init containers, and has its volumes attached. */
 const ON_A_NODE = "spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed";
 
-/** All PVCs that have a volume and need backups. */
+/** All PVCs that have their data, and need backups. */
 export async function placeClaims(
   objects: ObjectApi,
   settings: BackupSettings,
 ): Promise<PlacedClaim[]> {
-  const [claims, volumes, nodes, pods] = await Promise.all([
+  const [claims, volumes, nodes, pods, owed] = await Promise.all([
     listVolumeClaims(objects),
     listPersistentVolumes(objects),
     listReadyNodes(objects),
     objects.list("/api/v1/pods", { ...ONE_PAGE, fieldSelector: ON_A_NODE }),
+    listOwedData(objects),
   ]);
   const usedBy = new Map<string, KubeObject[]>();
   for (const pod of pods) {
@@ -76,9 +80,12 @@ export async function placeClaims(
   return claims.flatMap((claim) => {
     const volume = byName.get(claim.spec.volumeName);
     if (volume === undefined || needsNoBackup(claim, settings)) return [];
+    const waiting = owed.filter((one) => one.claim.namespace === claim.metadata.namespace);
+    if (waiting.some((one) => one.claim.name === claim.metadata.name)) return [];
     const users = usedBy.get(pvcTitle(claim.metadata)) ?? [];
     const writers = users.filter((pod) => mayWriteTo(pod, claim.metadata.name));
-    return { claim, volume, node: chooseNode(nodes, volume, writers.length > 0 ? writers : users) };
+    const node = chooseNode(nodes, volume, writers.length > 0 ? writers : users);
+    return { claim, volume, node, owedSiblings: waiting.length };
   });
 }
 

@@ -86,6 +86,11 @@ export interface PvcName {
 
 export const pvcTitle = ({ namespace, name }: PvcName): string => `${namespace}/${name}`;
 
+export function splitPvcTitle(title: string): PvcName {
+  const [namespace = "", name = ""] = title.split("/");
+  return { namespace, name };
+}
+
 export const claimsApiPath = (namespace: string): string =>
   `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 

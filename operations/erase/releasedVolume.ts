@@ -21,7 +21,9 @@ import {
   pvApiPath,
 } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { listOwedData } from "../../clients/owed/records";
 import { ownCommand } from "../../contract/commands";
+import { continueOwedDataCommand, dueVolume } from "../../contract/owedData";
 import { requireOnePv, refuseVolumeWithoutNode, pvsNamed } from "../stack/releasedVolumes";
 
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
@@ -41,9 +43,23 @@ export async function findErasableVolume(
   const volume = requireOnePv(released, name);
   const { claimRef } = volume.spec;
   if ((await getPvc(objects, claimRef))?.metadata.uid === claimRef.uid) throw inUse(volume);
+  await refuseOwedVolume(objects, volume.metadata.name);
   refuseWithoutProvisioner(volume);
   await refuseStranded(objects, volume);
   return volume;
+}
+
+/** A PVC that waits gets this volume, its copy, or the volume back after a failure. */
+async function refuseOwedVolume(objects: ObjectApi, name: string): Promise<void> {
+  const owed = (await listOwedData(objects)).find((one) =>
+    [dueVolume(one), one.former].includes(name),
+  );
+  if (owed === undefined) return;
+  throw new ProviderError(
+    "input",
+    `the volume ${name} is needed while the PVC ${pvcTitle(owed.claim)} waits for its data`,
+    `First end that wait: ${continueOwedDataCommand(owed.claim.namespace)}`,
+  );
 }
 
 function inUse(volume: PersistentVolume): ProviderError {

@@ -4,7 +4,7 @@
  */
 import { within } from "../../base/wait";
 import { pvcTitle } from "../../clients/kube/volumes";
-import type { KubePvc } from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import type { Context } from "../../provider/lifecycle/resource";
 import { backUpClaimsAndReport } from "../backups/claims/backup";
@@ -43,7 +43,8 @@ export async function makeFinalBackups(
       )),
     );
   }
-  const hasData = ({ metadata }: KubePvc): boolean => !waiting.includes(pvcTitle(metadata));
+  const hasData = ({ metadata }: { metadata: PvcName }): boolean =>
+    !waiting.includes(pvcTitle(metadata));
   const ofClaims = withClaimWork(context, (work) => backUpClaimsAndReport(terminal, work, hasData));
   missing.push(...(await attempt("the PVCs", ofClaims)));
 

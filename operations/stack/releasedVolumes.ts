@@ -13,15 +13,11 @@ import {
   listPersistentVolumes,
 } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { PV_REATTACHING, REPLACED_BY } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";
 import { apiStoppedError, isApiStopped } from "../../observation/stoppedCluster";
 import type { Context } from "../../provider/lifecycle/resource";
 import { pvClaimNames, coverageOf } from "../../clients/kube/retain";
-
-/** Annotates a volume until `reattach` has bound it. The value is the claim to create, or `{}`. */
-export const PV_REATTACHING = "pulumi-microvm/reattaching";
-/** Annotates a volume that `reattach` took from its claim. The value names the other volume. */
-export const REPLACED_BY = "pulumi-microvm/replaced-by";
 
 export interface ReleasedVolume {
   name: string;

@@ -1,6 +1,7 @@
 /** The status of a stack, as `status --json` prints it. Pure. */
 import { knownRows, knownValue, listUnreadParts } from "../../base/reading";
 import type { Reading } from "../../base/reading";
+import { pvcTitle } from "../../clients/kube/volumes";
 import type { AppsStatus } from "../../observation/apps";
 import type { RetentionStatus } from "../stack/releasedVolumes";
 import { hasOnlyNotes } from "./findings/finding";
@@ -70,6 +71,9 @@ function toAppsJson(apps: AppsStatus) {
   return {
     unready: knownRows(apps.unready),
     claims: knownRows(apps.claims),
+    owed: unlessEmpty(
+      knownRows(apps.owed).map(({ claim, source }) => ({ claim: pvcTitle(claim), source })),
+    ),
     terminatingClaims: unlessEmpty(knownRows(apps.terminatingClaims)),
     terminating: unlessEmpty(apps.terminating.flatMap((one) => knownRows(one))),
     backups: knownValue(apps.backups),

@@ -81,7 +81,7 @@ function describeRun(
       claim.metadata.namespace === namespace && volume.spec.volumeMode !== "Block",
   );
   const run = createHash("sha256").update(`${key} ${namespace}`).digest("hex").slice(0, 8);
-  return { run, runTime: time, runPvcs: String(own.length) };
+  return { run, runTime: time, runPvcs: String(own.length + (own[0]?.owedSiblings ?? 0)) };
 }
 
 async function backUpClaim(

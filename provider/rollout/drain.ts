@@ -21,8 +21,8 @@ import {
   podVerdict,
 } from "./podRules";
 import { hasLostClusterLock } from "./clusterLock";
-import { toleratesSomeTarget } from "./placement";
-import type { TargetNode } from "./placement";
+import { toleratesSomeTarget } from "../../clients/kube/podPlacement";
+import type { TargetNode } from "../../clients/kube/podPlacement";
 
 /**
  * Annotation of nodes that the provider has cordoned. Nodes that people have cordoned stay

@@ -3,8 +3,8 @@ import { ownCommand } from "../../contract/commands";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural, shortList } from "../../contract/plural";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
-import { toleratesSomeTarget, whyNoTargetTakes } from "./placement";
-import type { Surroundings, TargetNode } from "./placement";
+import { toleratesSomeTarget, whyNoTargetTakes } from "../../clients/kube/podPlacement";
+import type { Surroundings, TargetNode } from "../../clients/kube/podPlacement";
 import { budgetsOf, podName, drainRefusal, podVerdict } from "./podRules";
 import type { DrainRules } from "./podRules";
 

@@ -18,8 +18,8 @@ import type { ClaimLoss } from "../../contract/deletedClaims";
 import { withRemedyBelow } from "../../contract/faults";
 import { list } from "../../contract/plural";
 import type { MemberAccess } from "./gate";
-import { toleratesSomeTarget } from "./placement";
-import type { TargetNode } from "./placement";
+import { toleratesSomeTarget } from "../../clients/kube/podPlacement";
+import type { TargetNode } from "../../clients/kube/podPlacement";
 import { checkReplacements } from "./replacements";
 import type { ReplacementFinding } from "./replacements";
 

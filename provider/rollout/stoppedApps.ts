@@ -10,8 +10,13 @@ import type { ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
 import type { ClusterConfig } from "../../contract/resources/config";
 import { isCordonedByOthers } from "./drain";
-import { CORDON_TAINT, asTargetNode, findBarrier, whyNoTargetTakes } from "./placement";
-import type { PlacementObstacle, Surroundings, TargetNode } from "./placement";
+import {
+  CORDON_TAINT,
+  asTargetNode,
+  findBarrier,
+  whyNoTargetTakes,
+} from "../../clients/kube/podPlacement";
+import type { PlacementObstacle, Surroundings, TargetNode } from "../../clients/kube/podPlacement";
 import type { MemberDowntime } from "./planOutages";
 import { podAppName } from "./podRules";
 

@@ -1,6 +1,7 @@
 /** The commands `pvc` and `backup`, with the real agent and restic: claims/harness.ts. */
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import type { Terminal } from "../../operations/terminal/terminal";
+import { testWholeApps } from "./claims/apps";
 import { testBackups, testWholeSite } from "./claims/backups";
 import { testChoiceOfSnapshot } from "./claims/choice";
 import { testFiles } from "./claims/files";
@@ -45,6 +46,7 @@ afterAll(() => mockCluster.stop());
 describe("the whole site", testWholeSite);
 describe("side by side", () => {
   testRestores();
+  testWholeApps();
   testChoiceOfSnapshot();
   testPlacement();
   testBackups();

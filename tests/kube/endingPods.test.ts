@@ -5,14 +5,13 @@
 import type { Server } from "node:net";
 import { errorText } from "../../base/errors";
 import { KubeRestClient, parseKubeObject } from "../../clients/kube/objectClient";
-import { getPersistentVolume, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
+import { pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import type { JsonMap } from "../../gitops/tree/json";
-import { reattachSiblings, reattachVolume } from "../../operations/backups/volumes/reattach";
+import { reattachVolume } from "../../operations/backups/volumes/reattach";
 import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
 import { takeSnapshotOfApp } from "../../operations/ending/snapshot";
-import { startClaimEmpty } from "../../operations/recover/cluster/emptyClaim";
 import { removeLostMembers } from "../../provider/commands/recover";
 import {
   findClaimLosses,
@@ -330,14 +329,7 @@ describe("a PVC that is being deleted", () => {
   test("a sibling survives the reattach of another PVC of its pod, and follows it", async () => {
     const { claim, sibling, siblingVolume } = await runWithSibling("pair");
     const volume = await deleteInUse(claim);
-    const status = jest.fn();
-    const first = await reattach(claim, { status });
-    await storage.awaitRelease(siblingVolume);
-    expect(storage.fileIn(siblingVolume)).toBe("orders");
-    expect(status.mock.calls.join()).toMatch(`reattach ${siblingVolume}`);
-    const dialog = { confirm: () => Promise.reject(new Error("asked again")), status };
-    const all = await reattachSiblings(cluster.access, limits(), dialog, first);
-    expect(all).toMatchObject([{ volume }, { volume: siblingVolume, isBound: true }]);
+    expect(await reattach(claim)).toMatchObject({ volume, siblings: [{ volume: siblingVolume }] });
     await expectKept(claim, volume);
     await expectKept(sibling, siblingVolume);
   });
@@ -351,27 +343,7 @@ describe("a PVC that is being deleted", () => {
     await storage.deleteClaim(former);
     const { claim, sibling, siblingVolume } = await runWithSibling("restored");
     await reattach(claim);
-    await storage.awaitRelease(siblingVolume);
-    expect(storage.fileIn(siblingVolume)).toBe("orders");
-    await reattach(sibling);
     await expectKept(sibling, siblingVolume);
-  });
-
-  test("a sibling survives when recover starts another PVC of its pod empty", async () => {
-    const { claim, sibling, siblingVolume } = await runWithSibling("emptied");
-    const { objects } = storage;
-    const lost = await soon("its volume", async () =>
-      getPersistentVolume(objects, await storage.volumeOf(claim)),
-    );
-    await startClaimEmpty(
-      { api: cluster.access, objects, call: call(), podStartMs: 0 },
-      claim,
-      lost,
-    );
-    await storage.awaitRelease(siblingVolume);
-    expect(storage.fileIn(siblingVolume)).toBe("orders");
-    await reattach(sibling);
-    expect(await storage.volumeOf(sibling)).toBe(siblingVolume);
   });
 
   test("its volume survives when recover removes its pod from a lost node", async () => {

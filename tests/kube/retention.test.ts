@@ -15,12 +15,11 @@ import type { PvcName } from "../../clients/kube/volumes";
 import { divideClaimHistory } from "../../clients/backups/history";
 import type { VolumeContent } from "../../operations/backups/volumes/contents";
 import { helmMerge } from "../../gitops/tree/json";
-import { adoptVolumeDirectory } from "../../operations/backups/volumes/adoption";
 import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { volumeRetentionResource } from "../../provider/resources/retention";
 import { eraseReleasedVolume, findErasableVolume } from "../../operations/erase/releasedVolume";
-import { reattachVolume } from "../../operations/backups/volumes/reattach";
+import { adoptVolumeDirectory, reattachVolume } from "../../operations/backups/volumes/reattach";
 import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
 import { readRetention } from "../../operations/stack/releasedVolumes";
 import { followRemedy } from "../remedies/follow";
@@ -81,12 +80,13 @@ function reattach(name: string, more: Partial<ReattachRequest> = {}, api?: KubeR
   return reattachVolume(api ?? cluster.access, contextOf(), request);
 }
 
-/** Fails after each request that changes something, and notes its method. */
+/** Fails after each new request that changes something, and notes it. */
 const killedAfterChange = (changes: string[]): KubeRequestSender => ({
   async request(call, request) {
     const answer = await cluster.access.request(call, request);
-    if (request.method === "GET") return answer;
-    changes.push(request.method);
+    const change = JSON.stringify(request);
+    if (request.method === "GET" || changes.includes(change)) return answer;
+    changes.push(change);
     throw new Error("killed");
   },
 });
@@ -319,7 +319,7 @@ describe("reattach", () => {
         return undefined;
       }),
     );
-    expect(changes).toEqual(expect.arrayContaining(["PATCH", "DELETE", "POST"]));
+    expect(changes.join()).toMatch(/"POST".*"PATCH".*"DELETE"/);
     // Without --force-conflicts, as Helm applies it.
     await apply("2");
     await storage.awaitRelease(empty);
@@ -403,8 +403,9 @@ describe("reattach", () => {
 
     // The pod of a backup is deleted without a question.
     const request = { claim, confirm: jest.fn() };
+    const killing = killedAfterChange([]);
     await soon("the command ends", () =>
-      reattach("shop/moving", request, killedAfterChange([])).catch((error: unknown) => {
+      reattach("shop/moving", request, killing).catch((error: unknown) => {
         expect(errorText(error)).toBe("killed");
         return undefined;
       }),

@@ -7,10 +7,12 @@ import type { BackupRunRequest, ClaimOutcome } from "../../../clients/backups/ag
 import { readBackupSettings } from "../../../clients/backups/installation";
 import { placeClaims } from "../../../clients/backups/placement";
 import { pvcTitle } from "../../../clients/kube/volumes";
-import type { KubePvc } from "../../../clients/kube/volumes";
+import type { PvcName } from "../../../clients/kube/volumes";
+import { listOwedData } from "../../../clients/owed/records";
 import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
+import { continueOwedDataCommand } from "../../../contract/owedData";
 import { shortList } from "../../../contract/plural";
 import { askBackupAgent } from "../../../observation/backupAgent";
 import { explainBackupFault, explainCheckFaults } from "../../status/findings/backupFaults";
@@ -29,15 +31,20 @@ export interface WorkerBackups {
 /** Backs up all PVCs of each namespace with a selected one. Undefined without a bucket. */
 export async function backUpClaims(
   work: ClaimWork,
-  select: (claim: KubePvc) => boolean,
+  select: (claim: { metadata: PvcName }) => boolean,
 ): Promise<WorkerBackups[] | undefined> {
   const settings = await readBackupSettings(work.objects);
   if (settings === undefined) return undefined;
   const byNode = new Map<string | undefined, string[]>();
-  const refused: WorkerBackups[] = [];
-  const placed = await placeClaims(work.objects, settings);
+  const [placed, owed] = await Promise.all([
+    placeClaims(work.objects, settings),
+    listOwedData(work.objects),
+  ]);
   const selected = placed.map(({ claim }) => claim).filter(select);
   const namespaces = new Set(selected.map(({ metadata }) => metadata.namespace));
+  const refused = owed
+    .filter(({ claim }) => namespaces.has(claim.namespace) || select({ metadata: claim }))
+    .map(({ claim }) => refuseOwedClaim(claim));
   for (const { claim, node } of placed) {
     if (!namespaces.has(claim.metadata.namespace)) continue;
     const title = pvcTitle(claim.metadata);
@@ -49,6 +56,12 @@ export async function backUpClaims(
     [...byNode].map(([node, claims]) => backUpOn(work, node, claims, run)),
   );
   return [...tried, ...refused];
+}
+
+function refuseOwedClaim(claim: PvcName): WorkerBackups {
+  const remedy = `To bring it: ${continueOwedDataCommand(claim.namespace)}`;
+  const error = new ProviderError("input", "it waits for its data", remedy);
+  return { claims: [pvcTitle(claim)], outcomes: [], error };
 }
 
 function refuseBlockClaim(claim: string): WorkerBackups {
@@ -115,7 +128,7 @@ const formatPause = (ms: number): string => `${(Math.ceil(ms / 100) / 10).toFixe
 export async function backUpClaimsAndReport(
   terminal: Terminal,
   work: ClaimWork,
-  select: (claim: KubePvc) => boolean,
+  select: (claim: { metadata: PvcName }) => boolean,
 ): Promise<string[]> {
   return reportClaimBackups(terminal, (await backUpClaims(work, select)) ?? []);
 }

@@ -1,9 +1,13 @@
 /** Finds the pods of a claim, and a node for its new volume on which they can run. */
 import { z } from "zod";
-import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
+import { ProviderError } from "../../../base/errors";
 import { goneHostRemedy } from "../../../base/remedies";
+import { isHolderPod } from "../../../clients/kube/heldClaims";
 import { isConditionTrue, statusConditions } from "../../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";
+import { parseKubeNode, parsePod } from "../../../clients/kube/objects";
+import type { Pod } from "../../../clients/kube/objects";
+import { asTargetNode, whyNoTargetTakes } from "../../../clients/kube/podPlacement";
 import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   isVolumeBound,
@@ -13,9 +17,11 @@ import {
   mountedClaims,
 } from "../../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { listPodsHolding } from "../../../clients/owed/hold";
+import { listOwedData } from "../../../clients/owed/records";
 import { HOLDER_LABEL } from "../../../contract/backups";
-import { RESTORING_CLAIM } from "../../../contract/claimBackups";
-import type { PodUsingPvc } from "../volumes/reattach";
+import { dueVolume } from "../../../contract/owedData";
+import type { OwedData } from "../../../contract/owedData";
 
 const podSpec = z.looseObject({
   nodeName: z.string().optional(),
@@ -26,65 +32,24 @@ const podSpec = z.looseObject({
 /** The fields of a pod that choose its node. */
 type PodPlacement = Pick<z.infer<typeof podSpec>, "nodeSelector" | "affinity" | "tolerations">;
 
-const appPod = z.object({
-  metadata: z.object({
-    name: z.string(),
-    uid: z.string(),
-    ownerReferences: z.array(z.object({ controller: z.boolean().optional() })).default([]),
-  }),
-  spec: podSpec,
-});
-type AppPod = z.infer<typeof appPod>;
-
-/** The pods that use the claim or wait for it, without the holders. */
-async function listPodsOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppPod[]> {
-  const pods = await objects.list(podsApiPath(claim.namespace), {
-    labelSelector: `!${HOLDER_LABEL}`,
-  });
-  return pods
-    .map((one) => appPod.parse(one))
-    .filter((pod) => mountedClaims(pod).includes(claim.name));
-}
-
-/** A pod that a plan names, because the command ends it. */
-export interface ListedPod {
-  name: string;
-  uid: string;
-  hasController: boolean;
-}
-
-export const listPodsToEnd = async (objects: ObjectApi, claim: PvcName): Promise<ListedPod[]> =>
-  (await listPodsOfClaim(objects, claim)).map(({ metadata }) => ({
-    name: metadata.name,
-    uid: metadata.uid,
-    hasController: metadata.ownerReferences.some(({ controller }) => controller === true),
-  }));
-
-/** A controller may have replaced its pods since the question. Any other would not come back. */
-export function refuseUnlistedPods(
-  listed: readonly ListedPod[],
-  claim: string,
-  pods: readonly PodUsingPvc[],
-): Promise<void> {
-  const other = pods.find(
-    ({ uid, controller }) => controller === undefined && !listed.some((one) => one.uid === uid),
-  );
-  if (other === undefined) return Promise.resolve();
-  throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${claim}, but was not listed`);
-}
-
-/** Such a node would never confirm the end of its pod, so the claim could not be made anew. */
-export async function refusePodsOnSilentNodes(objects: ObjectApi, claim: PvcName): Promise<void> {
-  for (const { spec } of await listPodsOfClaim(objects, claim)) {
-    const node = spec.nodeName ? await objects.get(`/api/v1/nodes/${spec.nodeName}`) : undefined;
-    const ready = node && statusConditions(node).find(({ type }) => type === "Ready");
+/** The pods that a command ends for these PVCs of one namespace. Throws if one could not end. */
+export async function listPodsToEnd(
+  objects: ObjectApi,
+  claims: readonly PvcName[],
+): Promise<Pod[]> {
+  const pods = (await listPodsHolding(objects, claims)).filter((pod) => !isHolderPod(pod));
+  for (const { namespace, name, node = "" } of pods) {
+    // Such a node would never confirm the end of its pod, so the claim could not be made anew.
+    const found = await objects.get(`/api/v1/nodes/${node}`);
+    const ready = found && statusConditions(found).find(({ type }) => type === "Ready");
     if (ready?.status !== "Unknown") continue;
     throw new ProviderError(
       "input",
-      `a pod of ${pvcTitle(claim)} is on ${spec.nodeName ?? ""}, which does not answer`,
+      `the pod ${namespace}/${name} is on ${node}, which does not answer`,
       `Bring it back, and repeat the command. ${goneHostRemedy("its hypervisor")}`,
     );
   }
+  return pods;
 }
 
 const nodeSpec = z.object({
@@ -117,6 +82,8 @@ async function placeOnAnyNode(objects: ObjectApi): Promise<PodPlacement> {
  * Chooses the node of the restoring pod, and so that of a local volume. The volume decides:
  * - All local volumes of a pod must be on one node. So it takes the node of one of them, if that
  *   node works, whatever its taints.
+ * - Otherwise, it takes the node that the source names, if the app can run there, or that of the
+ *   former volume.
  * - A network volume needs any node that the app may use, also beside the app's pods.
  * - Without a usable volume, all rules of the app apply, because its pod must follow.
  *
@@ -124,26 +91,33 @@ async function placeOnAnyNode(objects: ObjectApi): Promise<PodPlacement> {
  */
 export async function placeRestoringPod(
   objects: ObjectApi,
-  claim: PvcName,
+  { claim, source, former }: OwedData,
   begun: string,
 ): Promise<PodPlacement> {
-  const [app, volumes, nodes] = await Promise.all([
+  const [app, volumes, nodes, owed] = await Promise.all([
     findAppOfClaim(objects, claim),
     listPersistentVolumes(objects),
     listWorkingNodes(objects),
+    listOwedData(objects, claim.namespace),
   ]);
+  const placeOf = (name: string | undefined): NodePlace | undefined =>
+    volumes.find(({ metadata }) => metadata.name === name)?.spec.nodeAffinity;
   const titles = app.claims.map((name) => pvcTitle({ ...claim, name }));
-  const bound = volumes.filter(isVolumeBound);
-  const own = bound.find(({ spec }) => pvcTitle(spec.claimRef) === pvcTitle(claim));
-  const related: PersistentVolume[] = [
-    ...volumes.filter(({ metadata }) => metadata.name === begun),
-    ...volumes.filter(({ metadata }) =>
-      titles.includes(metadata.annotations[RESTORING_CLAIM] ?? ""),
-    ),
-    ...bound.filter(({ spec }) => titles.includes(pvcTitle(spec.claimRef))),
+  const ofSiblings = [
+    ...owed.filter((one) => titles.includes(pvcTitle(one.claim))).map(dueVolume),
+    ...volumes
+      .filter((one) => isVolumeBound(one) && titles.includes(pvcTitle(one.spec.claimRef)))
+      .map(({ metadata }) => metadata.name),
+  ].filter((name) => name !== former);
+  const wanted = nodes.find(({ metadata }) => "node" in source && metadata.name === source.node);
+  const places = [
+    placeOf(begun),
+    ...ofSiblings.map(placeOf),
+    wanted && !findAppObstacle(app.spec, wanted) ? placeOnNode(wanted) : undefined,
+    placeOf(former),
   ];
   const { nodeSelector, affinity, tolerations } = app.spec;
-  for (const place of related.flatMap(({ spec }) => spec.nodeAffinity ?? [])) {
+  for (const place of places.filter((one) => one !== undefined)) {
     const allowed = nodes.filter(({ metadata }) => allowsNode(place, metadata.labels));
     if (allowed.length === 0) continue;
     const nodeAffinity = { requiredDuringSchedulingIgnoredDuringExecution: place.required };
@@ -152,7 +126,9 @@ export async function placeRestoringPod(
       tolerations: [...tolerations, ...tolerateTaints(allowed)],
     };
   }
-  const isOnNetwork = own !== undefined && own.spec.nodeAffinity === undefined;
+  const isOnNetwork = volumes.some(
+    ({ metadata, spec }) => metadata.name === former && !spec.nodeAffinity,
+  );
   // A pod of the app that has a node could keep ours away by its anti-affinity.
   const ignoresPods = isOnNetwork || nodes.some((one) => one.metadata.name === app.spec.nodeName);
   return {
@@ -161,6 +137,18 @@ export async function placeRestoringPod(
     tolerations: app.exists ? tolerations : (await placeOnAnyNode(objects)).tolerations,
   };
 }
+
+type NodePlace = NonNullable<PersistentVolume["spec"]["nodeAffinity"]>;
+
+function placeOnNode({ metadata: { name, labels } }: KubeObject): NodePlace {
+  const key = "kubernetes.io/hostname";
+  const onNode = { key, operator: "In", values: [labels[key] ?? name] };
+  return { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } };
+}
+
+/** Which rule of the app keeps its pod off this node. Undefined if none does. */
+export const findAppObstacle = (spec: AppOfClaim["spec"], node: KubeObject): string | undefined =>
+  whyNoTargetTakes(parsePod({ spec }), [asTargetNode(parseKubeNode(node))], {});
 
 const workload = z.object({
   template: z.object({ spec: podSpec }),
@@ -176,8 +164,12 @@ export interface AppOfClaim {
 
 /** The pod that uses the claim. For an app that is scaled to 0, the pod that it would make. */
 export async function findAppOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppOfClaim> {
-  const pods = await listPodsOfClaim(objects, claim);
-  if (pods[0]) return { exists: true, spec: pods[0].spec, claims: pods.flatMap(mountedClaims) };
+  const query = { labelSelector: `!${HOLDER_LABEL}` };
+  const all = await objects.list(podsApiPath(claim.namespace), query);
+  const pods = all.filter((pod) => mountedClaims(pod).includes(claim.name));
+  if (pods[0]) {
+    return { exists: true, spec: podSpec.parse(pods[0].spec), claims: pods.flatMap(mountedClaims) };
+  }
   const ordinal = claim.name.split("-").at(-1) ?? "";
   for (const kind of ["deployments", "statefulsets"]) {
     for (const one of await objects.list(`/apis/apps/v1/namespaces/${claim.namespace}/${kind}`)) {

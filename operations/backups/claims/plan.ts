@@ -1,101 +1,215 @@
-/** Decides which backup a claim gets. It changes no claim and no data. */
+/** Decides which backup each PVC of a namespace gets. It changes no PVC and no data. */
 import { ProviderError } from "../../../base/errors";
+import { measureGuestDirectory } from "../../../clients/apps/directoryCopy";
+import { localVolumeNode } from "../../../clients/apps/localData";
 import { chooseClaimSnapshot } from "../../../clients/backups/history";
-import {
-  getPvc,
-  listPersistentVolumes,
-  patchObject,
-  pvApiPath,
-  pvcApiPath,
-  pvcTitle,
-} from "../../../clients/kube/volumes";
+import { needsNoBackup } from "../../../clients/backups/installation";
+import { chooseBackupRun, describeBackupRuns, listBackupRuns } from "../../../clients/backups/runs";
+import type { BackupRun } from "../../../clients/backups/runs";
+import { listPersistentVolumes, listVolumeClaims, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import {
-  CLAIM_ACCEPTED,
-  CLAIM_DATA_SINCE,
-  RESTORED_SNAPSHOT,
-  RESTORING_CLAIM,
-} from "../../../contract/claimBackups";
+import { listOwedData } from "../../../clients/owed/records";
+import type { OwedRecord } from "../../../clients/owed/records";
+import { statesItsVolume } from "../../../clients/owed/savedClaim";
+import { RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { statesItsVolume } from "../volumes/savedClaim";
-import { chooseBackupError, findBackupById, findLastBackup, readClaimHistory } from "./bucket";
+import { DOCS } from "../../../contract/manual";
+import {
+  chooseBackupError,
+  findBackupById,
+  findLastBackup,
+  listBucketBackups,
+  readClaimHistory,
+} from "./bucket";
 import type { ChosenBackup } from "./bucket";
-import { listPodsToEnd, refusePodsOnSilentNodes } from "./placement";
-import type { ListedPod } from "./placement";
-import type { ClaimWork } from "./work";
+import { planNamespaceChange } from "./change";
+import type { NamespaceChange } from "./change";
+import { listWorkingNodes } from "./placement";
+import type { ClaimWorkWithHosts } from "./work";
+import { reachDirectory, requireRoomOnWorkers } from "./workers";
+import type { NeededRoom } from "./workers";
 
-export interface ClaimRestorePlan {
-  name: PvcName;
-  /** Undefined if an interrupted restore has deleted it. */
-  claim: KubePvc | undefined;
-  pods: ListedPod[];
-  /** A snapshot, or the volume that an interrupted restore has filled. */
-  source: (ChosenBackup & { like: KubePvc }) | { filled: string };
-}
-
-export interface ClaimRestoreRequest {
-  name: PvcName;
-  /** The beginning of an ID. Default: the last snapshot before the loss. */
-  snapshot: string | undefined;
-  /** Another PVC, whose last backup is wanted. It need not exist any more. */
+export interface RestoreRequest {
+  namespace: string;
+  /** The PVCs that the user has named. Empty: the whole namespace. */
+  names: readonly string[];
+  /** For a namespace: the beginning of a run's ID, or a time. */
+  run?: string | undefined;
+  /** For one PVC: the beginning of an ID. Default: the last backup before the loss. */
+  snapshot?: string | undefined;
+  /** For one PVC: another one, whose last backup is wanted. It need not exist any more. */
   from?: PvcName | undefined;
-  isDataGone: (volume: PersistentVolume) => Promise<boolean>;
 }
 
-interface FoundClaim {
+export interface ClaimRestore extends ChosenBackup {
+  claim: PvcName;
+}
+
+export interface RestorePlan extends NamespaceChange {
+  restores: ClaimRestore[];
+  /** Present for a whole namespace. */
+  run?: { chosen: BackupRun; all: BackupRun[] };
+  /** The names of the namespace's other PVCs, which keep their data. */
+  kept: string[];
+  /** The names of the PVCs that the run has, and the cluster has not. */
+  deleted: string[];
+  /** The names of the PVCs that have the wanted backup already. */
+  restored: string[];
+  /** Whether a PVC has a volume with data. */
+  releasesVolume: boolean;
+}
+
+/** A PVC that exists, or that waits to be made again. */
+interface KnownClaim {
+  name: PvcName;
   claim: KubePvc | undefined;
+  owed: OwedRecord | undefined;
+  /** Its present volume, or the one that it had when its wait began. */
   volume: PersistentVolume | undefined;
-  filled: PersistentVolume | undefined;
+  isDataGone: boolean;
 }
 
-/** `filled`: the volume that an interrupted restore has made for the claim. */
-export async function readClaimAndVolumes(
-  { objects }: ClaimWork,
-  name: PvcName,
-): Promise<FoundClaim> {
-  const claim = await getPvc(objects, name);
-  const volumes = await listPersistentVolumes(objects);
+export async function planRestore(
+  work: ClaimWorkWithHosts,
+  request: RestoreRequest,
+): Promise<RestorePlan> {
+  const { namespace, names } = request;
+  const known = await readNamespace(work, namespace);
+  const choice = await (names.length > 0
+    ? chooseForClaims(work, request, known)
+    : chooseForNamespace(work, request, known));
+  const chosen = choice.restores.map(({ claim, snapshot }) => ({
+    ...requireProvisioned(known, claim),
+    snapshot,
+  }));
+  await requireRoom(work, chosen);
+  const owed = chosen.map(({ name, volume, snapshot }) => {
+    // Otherwise, the new volume follows the present one.
+    const node = volume === undefined ? snapshot.receipt?.node : undefined;
+    return { claim: name, source: { kind: "backup", snapshot: snapshot.id, node } as const };
+  });
+  const kept = known
+    .filter(({ claim }) => claim && !needsNoBackup(claim, { excludedNamespaces: [] }))
+    .filter(({ name, owed }) => !owed && !chosen.some((one) => one.name === name));
   return {
-    claim,
-    volume: volumes.find(({ metadata }) => metadata.name === claim?.spec.volumeName),
-    filled: volumes.find(
-      ({ metadata }) => metadata.annotations[RESTORING_CLAIM] === pvcTitle(name),
-    ),
+    ...(await planNamespaceChange(work, namespace, owed)),
+    deleted: [],
+    restored: [],
+    ...choice,
+    kept: kept.map(({ name }) => name.name),
+    releasesVolume: chosen.some(({ volume, isDataGone }) => volume && !isDataGone),
   };
 }
 
-/** Undefined if the claim is restored already, and the request names no snapshot. */
-export async function planClaimRestore(
-  work: ClaimWork,
-  request: ClaimRestoreRequest,
-): Promise<ClaimRestorePlan | undefined> {
-  const { name } = request;
-  const title = pvcTitle(name);
-  const { claim, volume, filled } = await readClaimAndVolumes(work, name);
-  await refusePodsOnSilentNodes(work.objects, name);
-  const pods = await listPodsToEnd(work.objects, name);
-  const named = await findNamedBackup(work, request);
-  if (filled !== undefined) {
-    if (named && filled.metadata.annotations[RESTORED_SNAPSHOT] !== named.snapshot.id) {
-      const what = `${title} has an unfinished restore of another backup`;
-      const remedy = `First finish it: ${ownCommand(`pvc restore ${title}`)}`;
-      throw new ProviderError("input", what, remedy);
-    }
-    return { name, claim, pods, source: { filled: filled.metadata.name } };
+async function readNamespace(work: ClaimWorkWithHosts, namespace: string): Promise<KnownClaim[]> {
+  const { objects } = work;
+  const [all, volumes, records] = await Promise.all([
+    listVolumeClaims(objects),
+    listPersistentVolumes(objects),
+    listOwedData(objects, namespace),
+  ]);
+  const claims = all.filter(({ metadata }) => metadata.namespace === namespace);
+  const names = [...claims.map(({ metadata }) => metadata), ...records.map(({ claim }) => claim)];
+  return Promise.all(
+    [...new Set(names.map(({ name }) => name))].map(async (name) => {
+      const claim = claims.find(({ metadata }) => metadata.name === name);
+      const owed = records.find((one) => one.claim.name === name);
+      const own = owed?.former ?? claim?.spec.volumeName;
+      const volume = volumes.find(({ metadata }) => metadata.name === own);
+      const isDataGone = volume !== undefined && (await work.isDataGone(volume));
+      return { name: { namespace, name }, claim, owed, volume, isDataGone };
+    }),
+  );
+}
+
+type Choice = Pick<RestorePlan, "restores"> &
+  Partial<Pick<RestorePlan, "run" | "deleted" | "restored">>;
+
+/** Without a run, it continues a wait, or else takes the last run before a loss. */
+async function chooseForNamespace(
+  work: ClaimWorkWithHosts,
+  { namespace, run: wanted }: RestoreRequest,
+  known: readonly KnownClaim[],
+): Promise<Choice> {
+  if (wanted === undefined && known.some(({ owed }) => owed)) return { restores: [] };
+  const all = listBackupRuns(await listBucketBackups(work), namespace);
+  if (all.length === 0) {
+    const remedy = `To see all PVCs with backups, also deleted ones: ${ownCommand("pvc list")}`;
+    throw new ProviderError("input", `the bucket has no backup of ${namespace}`, remedy);
   }
-  const like = requireProvisioned(claim, title);
-  const isGone = volume !== undefined && (await request.isDataGone(volume));
-  const restored = isGone ? undefined : volume?.metadata.annotations[RESTORED_SNAPSHOT];
-  const isRestored = named ? named.snapshot.id === restored : restored !== undefined;
-  if (isRestored && request.snapshot === undefined) return undefined;
-  const chosen = named ?? (await findBackupBeforeLoss(work, name, isGone));
-  return { name, claim, pods, source: { ...chosen, like } };
+  const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
+  if ("doubt" in choice) {
+    throw new ProviderError(
+      "input",
+      [`choose the backup of ${namespace}: ${choice.doubt}`, ...describeBackupRuns(all)].join("\n"),
+      `Run: ${ownCommand(`pvc restore ${namespace} --to ID`)}`,
+    );
+  }
+  const { backups } = choice.run;
+  const present = known.filter(({ name }) => backups.has(name.name));
+  if (present.length === 0) throw missingClaimError(`${namespace}/${[...backups.keys()].join()}`);
+  const restores = present.map(async ({ name }) => ({
+    ...(await findBackupById(work, backups.get(name.name)?.id ?? "", name)),
+    claim: name,
+  }));
+  return {
+    restores: await Promise.all(restores),
+    run: { chosen: choice.run, all },
+    deleted: [...backups.keys()].filter((one) => !known.some(({ name }) => name.name === one)),
+  };
+}
+
+/** The last complete run that has the backup which each lost PVC would get by itself. */
+async function findRunBeforeLoss(
+  work: ClaimWorkWithHosts,
+  runs: readonly BackupRun[],
+  known: readonly KnownClaim[],
+): Promise<ReturnType<typeof chooseBackupRun>> {
+  const wanted: string[] = [];
+  for (const { name, isDataGone } of known) {
+    if (!runs.some(({ backups }) => backups.has(name.name))) continue;
+    const history = await readClaimHistory(work, name);
+    if (!isDataGone && history.unrestored.length === 0) continue;
+    const choice = chooseClaimSnapshot(history, isDataGone);
+    if ("doubt" in choice) return { doubt: `for ${name.name}, ${choice.doubt}` };
+    wanted.push(choice.snapshot.id);
+  }
+  if (wanted.length === 0) return { doubt: "no loss of its data is known" };
+  const hasAll = ({ backups }: BackupRun): boolean =>
+    wanted.every((id) => [...backups.values()].some((one) => one.id === id));
+  const run = runs.findLast((one) => one.isComplete && hasAll(one));
+  return run ? { run } : { doubt: "no complete run has the last backup of each lost PVC" };
+}
+
+async function chooseForClaims(
+  work: ClaimWorkWithHosts,
+  request: RestoreRequest,
+  known: readonly KnownClaim[],
+): Promise<Choice> {
+  const choice: Required<Pick<Choice, "restores" | "restored">> = { restores: [], restored: [] };
+  for (const own of request.names) {
+    const name = { namespace: request.namespace, name: own };
+    const named = await findNamedBackup(work, name, request);
+    const found = known.find((one) => one.name.name === own);
+    if (found?.owed && !named) continue;
+    const { owed, volume, isDataGone } = requireProvisioned(known, name);
+    const has = owed || isDataGone ? undefined : volume?.metadata.annotations[RESTORED_SNAPSHOT];
+    const isRestored = named ? named.snapshot.id === has : has !== undefined;
+    if (isRestored && request.snapshot === undefined) {
+      choice.restored.push(own);
+      continue;
+    }
+    const backup = named ?? (await findBackupBeforeLoss(work, name, isDataGone));
+    choice.restores.push({ ...backup, claim: name });
+  }
+  return choice;
 }
 
 /** Undefined if the request names neither a backup nor another PVC. */
 async function findNamedBackup(
-  work: ClaimWork,
-  { name, snapshot: id, from }: ClaimRestoreRequest,
+  work: ClaimWorkWithHosts,
+  name: PvcName,
+  { snapshot: id, from }: RestoreRequest,
 ): Promise<ChosenBackup | undefined> {
   if (id === undefined) {
     return from && pvcTitle(from) !== pvcTitle(name) ? findLastBackup(work, from) : undefined;
@@ -110,7 +224,7 @@ async function findNamedBackup(
 }
 
 async function findBackupBeforeLoss(
-  work: ClaimWork,
+  work: ClaimWorkWithHosts,
   name: PvcName,
   isDataGone: boolean,
 ): Promise<ChosenBackup> {
@@ -121,48 +235,57 @@ async function findBackupBeforeLoss(
   throw chooseBackupError(name, history, choice.doubt, remedy);
 }
 
-/** Records that the present volume is the right one, though another one has backups. */
-export async function acceptClaimVolume(work: ClaimWork, name: PvcName): Promise<void> {
-  const { volume } = await readClaimAndVolumes(work, name);
-  if (volume === undefined) {
-    const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
-    throw new ProviderError("input", what, `To list the PVCs, run: ${ownCommand("status")}`);
-  }
-  const now = new Date().toISOString();
-  await markClaimAccepted(work, name, now);
-  const { metadata } = volume;
-  const annotations = {
-    [CLAIM_DATA_SINCE]: metadata.annotations[CLAIM_DATA_SINCE] ?? metadata.creationTimestamp,
-    [CLAIM_ACCEPTED]: now,
-  };
-  await patchObject(work.objects, pvApiPath(volume), { metadata: { annotations } });
-}
+const missingClaimError = (title: string): ProviderError =>
+  new ProviderError(
+    "input",
+    `the cluster has no PVC ${title}`,
+    `Check the name. If the tree lacks the PVC, commit it and run ${ownCommand("up")}.`,
+  );
 
-/** Lets the next receipts say that the user has chosen the present volume. */
-export async function markClaimAccepted(
-  { objects }: ClaimWork,
-  name: PvcName,
-  value = "true",
-): Promise<void> {
-  const annotations = { [CLAIM_ACCEPTED]: value };
-  await patchObject(objects, pvcApiPath(name), { metadata: { annotations } });
-}
-
-function requireProvisioned(claim: KubePvc | undefined, title: string): KubePvc {
-  if (claim === undefined) {
-    const remedy =
-      "Check the name. If the tree lacks the PVC, " + `commit it and run ${ownCommand("up")}.`;
-    throw new ProviderError("input", `the cluster has no PVC ${title}`, remedy);
-  }
-  if (claim.spec.volumeMode === "Block") {
+function requireProvisioned(known: readonly KnownClaim[], name: PvcName): KnownClaim {
+  const title = pvcTitle(name);
+  const found = known.find((one) => one.name.name === name.name);
+  if (found === undefined) throw missingClaimError(title);
+  const { claim } = found;
+  if (claim?.spec.volumeMode === "Block") {
     const what = `${title} has volumeMode: Block, so it takes no files`;
     throw new ProviderError("input", what, "Restore into another PVC.");
   }
-  if (!statesItsVolume(claim) && claim.spec["storageClassName"]) return claim;
+  if (!claim || (!statesItsVolume(claim) && claim.spec["storageClassName"])) return found;
   throw new ProviderError(
     "input",
     `${title} cannot get a new volume: it names its volume, or has no storage class`,
     "Create the PVC again, with a storageClassName and without volumeName. " +
       "Then repeat the command.",
   );
+}
+
+/** An app that runs must not stop for a restore that cannot fit. The agent checks all others. */
+async function requireRoom(
+  work: ClaimWorkWithHosts,
+  chosen: readonly (KnownClaim & Pick<ChosenBackup, "snapshot">)[],
+): Promise<void> {
+  const working = await listWorkingNodes(work.objects);
+  const nodes = new Map(working.map(({ metadata }) => [metadata.name, metadata]));
+  const needs: NeededRoom[] = [];
+  for (const { owed, volume, isDataGone, snapshot } of chosen) {
+    const node = volume && localVolumeNode(volume, nodes);
+    const path = volume?.spec.local?.path;
+    if (owed || isDataGone || !path || !node || !nodes.has(node)) continue;
+    // Files with holes take less than their length, and the present ones show by how much.
+    const { usedKiB = 0 } = await measureGuestDirectory(
+      work.call,
+      reachDirectory(work, { node, path }),
+    );
+    const sizeKiB = Math.min(usedKiB, Math.ceil((snapshot.content?.bytes ?? 0) / 1024));
+    needs.push({ node, path: `${path}.new`, sizeKiB });
+  }
+  const [first] = chosen;
+  if (first === undefined) return;
+  const files = `pvc files ${pvcTitle(first.name)} --snapshot ${first.snapshot.id.slice(0, 8)}`;
+  const remedy =
+    "A restore keeps the present volumes, so both need room.\n" +
+    `  Grow the disk, and repeat the command: ${DOCS}/operations.md#grow-a-volume\n` +
+    `  Or get single files back:\n    ${ownCommand(files)}`;
+  await requireRoomOnWorkers(work, needs, { doing: "the restore", remedy });
 }

@@ -1,219 +1,214 @@
-/**
- * Gives claims new volumes with the data of their backups. No file of a present volume changes.
- *
- * The steps for shop/data:
- * 1. Create the interim claim shop/restore-HASH, and let a worker fill its volume.
- * 2. Retain that volume, and mark it as filled for shop/data.
- * 3. Delete the interim claim, and turn its volume into a released volume of shop/data.
- * 4. Reattach it. That restarts the pods, and keeps the former volume.
- * 5. Remove the mark.
- *
- * A repeated command continues with step 3 if it finds the mark. The app never sees a partial
- * restore. Nothing that the tree states changes, so Flux has nothing to undo.
- */
-import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
-import { PollAgain, poll, within } from "../../../base/wait";
+/** `pulumi-microvm pvc restore`: takes namespaces, or single PVCs, back to their backups. */
+import { ProviderError, hasReason } from "../../../base/errors";
+import { printable } from "../../../base/printable";
+import { parseUrn } from "../../../base/urn";
 import type { RestoreLosses } from "../../../clients/backups/agent";
-import { ApiFailure } from "../../../clients/kube/failure";
-import { podsApiPath } from "../../../clients/kube/podPaths";
-import {
-  PV_API,
-  claimsApiPath,
-  getPersistentVolume,
-  getPvc,
-  isVolumeReleased,
-  patchObject,
-  pvApiPath,
-  pvcApiPath,
-  pvcTitle,
-} from "../../../clients/kube/volumes";
-import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { BACKUP_ANNOTATION } from "../../../contract/backups";
-import {
-  CLAIM_DATA_SINCE,
-  RESTORED_SNAPSHOT,
-  RESTORED_WITHOUT,
-  RESTORING_CLAIM,
-} from "../../../contract/claimBackups";
+import { describeClaimHistory, formatSnapshotTime } from "../../../clients/backups/history";
+import { isSnapshotIncomplete } from "../../../clients/backups/receipts";
+import { describeBackupRuns } from "../../../clients/backups/runs";
+import { pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
+import type { PvcName } from "../../../clients/kube/volumes";
+import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
-import { setRetainPolicy } from "../../../clients/kube/retain";
-import { reattachVolume } from "../volumes/reattach";
-import type { PodUsingPvc, ReattachResult } from "../volumes/reattach";
-import { fillInterimVolume } from "./fill";
-import { interimName } from "./interim";
-import { findAppOfClaim, refuseUnlistedPods } from "./placement";
-import { markClaimAccepted } from "./plan";
-import type { ClaimRestorePlan } from "./plan";
-import type { ClaimWork } from "./work";
+import { describeDataSource } from "../../../contract/owedData";
+import { list, plural } from "../../../contract/plural";
+import { takeBaseline } from "../../ending/baseline";
+import { planToAttach } from "../../ending/compare";
+import { endCommand } from "../../ending/ending";
+import type { Ending } from "../../ending/ending";
+import { asFault } from "../../status/findings/finding";
+import { CliError, EXIT, errorText, failUsage } from "../../terminal/errors";
+import type { ExitCode } from "../../terminal/errors";
+import { askYesNo } from "../../terminal/question";
+import type { StackFlags } from "../../terminal/target";
+import type { Terminal } from "../../terminal/terminal";
+import { changeNamespace, describeInterruption, describeNamespaceChange } from "./change";
+import { withClaims } from "./command";
+import { planRestore } from "./plan";
+import type { ClaimRestore, RestorePlan, RestoreRequest } from "./plan";
+import type { SettledClaim } from "./settle";
 
-const RELEASE_SECONDS = 300;
-const REPEAT = "No volume is lost. Repeat the command to continue.";
-
-export interface ClaimRestoreDialog {
-  /** Called for a damaged backup. Throws to refuse the rest of it. */
-  confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>;
-  /** Called for a claim that stays as it is. The others go on, unless it throws. */
-  onFailure: (error: ProviderError) => void;
+export interface ClaimRestoreFlags extends StackFlags {
+  /** The ID of a run, or a time. */
+  to?: string;
+  snapshot?: string;
+  from?: PvcName;
+  partial?: boolean;
+  yes?: boolean;
 }
 
-export interface RestoredClaim extends ReattachResult {
-  /** The number of files and directories that its backup had lost. */
-  lost: number;
-}
+/** `names`: namespaces, and PVCs as NAMESPACE/NAME. */
+export function claimsRestoreCommand(
+  terminal: Terminal,
+  names: readonly string[],
+  flags: ClaimRestoreFlags,
+): Promise<ExitCode> {
+  const requests = toRequests(names, flags);
+  return withClaims(terminal, flags, async (work, site) => {
+    const { urn, signal } = work.call;
+    const failed: string[] = [];
+    // One namespace must not hold up the others.
+    const attempt = <T>(namespace: string, step: Promise<T>): Promise<T[]> =>
+      step.then(
+        (result) => [result],
+        (error: unknown) => {
+          const isOwn = hasReason(error, "input", "operation", "deadline", "data-loss", "no-room");
+          if (requests.length === 1 || !isOwn) throw error;
+          terminal.note(`error: ${errorText(error)}`);
+          failed.push(namespace);
+          return [];
+        },
+      );
 
-/** Fills all volumes, and then attaches them together, because one app may have several. */
-export async function restoreClaims(
-  work: ClaimWork,
-  plans: readonly ClaimRestorePlan[],
-  dialog: ClaimRestoreDialog,
-): Promise<RestoredClaim[]> {
-  const volumes = new Map<ClaimRestorePlan, string>();
-  for (const plan of plans) {
-    try {
-      const volume = await fillVolume(work, plan, dialog);
-      await releaseToClaim(work, plan.name, volume);
-      volumes.set(plan, volume);
-    } catch (error) {
-      if (!hasReason(error, "operation", "deadline", "data-loss")) throw error;
-      dialog.onFailure(error);
+    const all: RestorePlan[] = [];
+    for (const one of requests) all.push(...(await attempt(one.namespace, planRestore(work, one))));
+    for (const line of all.flatMap(describeRestoredAlready)) terminal.print(line);
+    const plans = all.filter(({ owed, continued }) => owed.length + continued.length > 0);
+    if (plans.length === 0) return failed.length > 0 ? EXIT.failed : EXIT.done;
+
+    const namespaces = plans.map(({ namespace }) => namespace);
+    terminal.note([...plans.map(describePlan), describeInterruption(namespaces)].join("\n"));
+    const question = `Restore in the stack ${parseUrn(urn).stack}?`;
+    const agrees = flags.yes || (await askYesNo(question, "Pass --yes.", false, signal));
+    if (!agrees) throw new CliError("nothing was restored", EXIT.usage);
+
+    const before = await takeBaseline(site);
+    const settled: SettledClaim[] = [];
+    for (const plan of plans) {
+      const changing = changeNamespace(work, plan, async (name, losses) => {
+        terminal.note(lossesText(name, losses));
+        if (!(await acceptsTheRest(flags, signal))) throw damagedBackupError(name, plan, flags);
+      });
+      settled.push(...(await attempt(plan.namespace, changing)).flat());
     }
-  }
-  // An app must not start with only some of its claims restored.
-  const failed = plans.filter((plan) => !volumes.has(plan));
-  for (const { name } of failed) {
-    const { claims } = await findAppOfClaim(work.objects, name);
-    for (const plan of volumes.keys()) {
-      if (plan.name.namespace !== name.namespace || !claims.includes(plan.name.name)) continue;
-      volumes.delete(plan);
-      failed.push(plan);
-      dialog.onFailure(heldBackError(plan.name, name));
-    }
-  }
-  const attaching = [...volumes].map(([plan, volume]) => attach(work, plan, volume));
-  // The failure of one must not leave another claim deleted.
-  await Promise.allSettled(attaching);
-  return Promise.all(attaching);
-}
-
-const heldBackError = (claim: PvcName, failed: PvcName): ProviderError =>
-  new ProviderError(
-    "operation",
-    `${pvcTitle(claim)} is unchanged, because its app also needs ${pvcTitle(failed)}`,
-    "Its new volume is ready. Repeat the command for both, or take only this one:\n    " +
-      ownCommand(`pvc restore ${pvcTitle(claim)}`),
-  );
-
-/** Steps 1 and 2. Returns the name of the volume. */
-async function fillVolume(
-  work: ClaimWork,
-  { name, source }: ClaimRestorePlan,
-  dialog: ClaimRestoreDialog,
-): Promise<string> {
-  if ("filled" in source) return source.filled;
-  const { objects } = work;
-  await ensureInterim(work, source.like);
-  const lost = await fillInterimVolume(work, {
-    claim: name,
-    from: source.from,
-    snapshot: source.snapshot,
-    interim: await requireInterim(work, name),
-    confirmLosses: (losses) => dialog.confirmLosses(name, losses),
+    for (const line of settled.flatMap(describeSettledClaim)) terminal.print(line);
+    const code = await endCommand(site, { ...describeEnding(settled, failed), before });
+    return failed.length > 0 ? EXIT.failed : code;
   });
-  const { volumeName } = (await requireInterim(work, name)).spec;
-  const marks = {
-    [RESTORING_CLAIM]: pvcTitle(name),
-    [RESTORED_SNAPSHOT]: source.snapshot.id,
-    ...(lost > 0 && { [RESTORED_WITHOUT]: String(lost) }),
-  };
-  await setRetainPolicy(objects, await requireVolume(work, volumeName), marks);
-  return volumeName;
 }
 
-async function ensureInterim({ objects }: ClaimWork, { metadata, spec }: KubePvc): Promise<void> {
-  const interim = interimName(metadata);
-  if ((await getPvc(objects, interim)) !== undefined) return;
-  const { accessModes, resources, storageClassName } = spec;
-  const annotations = { [RESTORING_CLAIM]: pvcTitle(metadata), [BACKUP_ANNOTATION]: "false" };
-  try {
-    await objects.create(claimsApiPath(interim.namespace), {
-      metadata: { ...interim, annotations },
-      spec: { accessModes, resources, storageClassName },
-    });
-  } catch (error) {
-    if (!(error instanceof ApiFailure) || error.code !== 403) throw error;
-    throw new ProviderError(
-      "operation",
-      `${pvcTitle(metadata)} cannot get a new volume: ${error.message}`,
-      "A restore needs a second PVC of the same size while it runs. Allow that, for example " +
-        "in the ResourceQuota, and repeat the command.",
+function toRequests(names: readonly string[], flags: ClaimRestoreFlags): RestoreRequest[] {
+  const { to, snapshot, from } = flags;
+  const claims = names.filter((name) => name.includes("/"));
+  if ((snapshot ?? from) !== undefined && (names.length > 1 || claims.length === 0)) {
+    failUsage(
+      "--snapshot and --from are for the backup of one PVC",
+      "Pass one PVC as NAMESPACE/NAME. For a whole namespace, pass --to with a run or a time.",
     );
   }
-}
-
-async function requireInterim({ objects }: ClaimWork, name: PvcName): Promise<KubePvc> {
-  const interim = await getPvc(objects, interimName(name));
-  if (interim?.metadata.annotations[RESTORING_CLAIM] === pvcTitle(name)) return interim;
-  const what = `the PVC ${pvcTitle(interimName(name))} is gone, or no restore has made it`;
-  throw new ProviderError("foreign", what, "Repeat the command when no PVC has that name.");
-}
-
-async function requireVolume({ objects }: ClaimWork, name: string): Promise<PersistentVolume> {
-  const volume = await getPersistentVolume(objects, name);
-  if (volume !== undefined) return volume;
-  throw new ProviderError("operation", `the new volume ${name} was deleted`, "Repeat the command.");
-}
-
-/** Step 3. */
-function releaseToClaim(work: ClaimWork, name: PvcName, volumeName: string): Promise<void> {
-  const { objects, call } = work;
-  const interim = interimName(name);
-  const podPath = `${podsApiPath(interim.namespace)}/${interim.name}`;
-  const pace = { ...within(call, RELEASE_SECONDS), name: pvcTitle(name), pauseMs: 250 };
-  return poll(pace, async () => {
-    const volume = await requireVolume(work, volumeName);
-    const { claimRef } = volume.spec;
-    if (claimRef.name !== interim.name) return undefined;
-    if (isVolumeReleased(volume)) {
-      // It stays released, because no claim has the UID that it refers to.
-      await patchObject(objects, pvApiPath(volume), { spec: { claimRef: { name: name.name } } });
-      return undefined;
-    }
-    const pod = await objects.get(podPath);
-    if (pod !== undefined) await objects.delete(podPath, pod.metadata.uid);
-    await objects.delete(pvcApiPath(interim), claimRef.uid);
-    const what = `timed out waiting for the deletion of the PVC ${pvcTitle(interim)}`;
-    return new PollAgain(new ProviderError("deadline", what, REPEAT));
-  });
-}
-
-/** Steps 4 and 5. */
-async function attach(
-  work: ClaimWork,
-  plan: ClaimRestorePlan,
-  volume: string,
-): Promise<RestoredClaim> {
-  const { api, objects, call } = work;
-  const current = await getPvc(objects, plan.name);
-  const listed = plan.claim?.metadata;
-  if (listed && !listed.deletionTimestamp && listed.uid !== current?.metadata.uid) {
-    throw new UnconfirmedLoss(`the PVC ${pvcTitle(plan.name)} has changed since the question`);
+  if (to !== undefined && claims.length > 0) {
+    failUsage("--to takes a whole namespace back", "For a single PVC, pass --snapshot instead.");
   }
-  const confirm = (claim: string, pods: readonly PodUsingPvc[]): Promise<void> =>
-    refuseUnlistedPods(plan.pods, claim, pods);
-  const result = await reattachVolume(api, call, { name: volume, confirm, status: call.status });
-  const bound = await getPvc(objects, plan.name);
-  if (!result.isBound || bound === undefined) {
-    const what = `the restored volume waits for the PVC ${result.claim}, which does not exist`;
-    const remedy = `Commit that PVC, and run ${ownCommand("up")}. Then repeat the command.`;
-    throw new ProviderError("input", what, remedy);
+  const named = new Map<string, string[]>();
+  for (const { namespace, name } of names.map(splitPvcTitle)) {
+    const own = getOrCreate(named, namespace, () => []);
+    if (!names.includes(namespace)) own.push(name);
   }
-  await markClaimAccepted(work, plan.name);
-  const annotations = {
-    [RESTORING_CLAIM]: null,
-    [CLAIM_DATA_SINCE]: bound.metadata.creationTimestamp,
+  return [...named].map(([namespace, own]) => ({ namespace, names: own, run: to, snapshot, from }));
+}
+
+const describeRestoredAlready = ({ namespace, restored }: RestorePlan): string[] =>
+  restored.map(
+    (name) =>
+      `${namespace}/${name} is restored already. To restore it again, add --snapshot with an ID ` +
+      `of: ${ownCommand(`pvc list ${namespace}/${name}`)}`,
+  );
+
+function describePlan(plan: RestorePlan): string {
+  const { namespace, restores, run, kept, deleted, releasesVolume } = plan;
+  const heads = run ? [describeRun(namespace, run)] : restores.map(describeClaimRestore);
+  const lines = [];
+  if (releasesVolume) lines.push("The present volumes are released, and not erased.");
+  if (deleted.length > 0) lines.push(`Left out, because the cluster lacks it: ${list(deleted)}`);
+  if (restores.length > 0 && kept.length > 0) {
+    lines.push(`${list(kept)} ${kept.length === 1 ? "keeps its" : "keep their"} present data.`);
+    if (!run)
+      lines.push(`To take all PVCs back instead: ${ownCommand(`pvc restore ${namespace}`)}`);
+  }
+  lines.push(...describeNamespaceChange(plan));
+  return [...heads, ...lines.map((line) => (heads.length > 0 ? `  ${line}` : line))].join("\n");
+}
+
+function describeRun(namespace: string, { chosen, all }: NonNullable<RestorePlan["run"]>): string {
+  const head = `The PVCs of ${namespace} get new volumes with the marked run:`;
+  const lines = [[head, ...describeBackupRuns(all, chosen)].join("\n")];
+  const newer = all.length - 1 - all.indexOf(chosen);
+  lines.push(`They lose what was written after ${formatSnapshotTime(chosen.time)}.`);
+  if (newer > 0) lines.push(`This passes over ${plural(newer, "newer run")}.`);
+  if (!chosen.isComplete) lines.push("It lacks a PVC or files, or is not of one moment.");
+  return lines.join("\n  ");
+}
+
+function describeClaimRestore({ claim, from, snapshot, history }: ClaimRestore): string {
+  const newer = history.all.length - 1 - history.all.indexOf(snapshot);
+  const origin = pvcTitle(from) === pvcTitle(claim) ? "" : ` of ${pvcTitle(from)}`;
+  const head = `${pvcTitle(claim)} gets a new volume with the marked backup${origin}:`;
+  const lines = [[head, ...describeClaimHistory(history, snapshot)].join("\n")];
+  if (newer > 0) lines.push(`This passes over ${plural(newer, "newer backup")}.`);
+  if (isSnapshotIncomplete(snapshot)) lines.push("It lacks files, or is not of one moment.");
+  if (!snapshot.receipt) lines.push("Whether it has all files was not recorded.");
+  return lines.join("\n  ");
+}
+
+export function describeSettledClaim({ claim, source, replaced, lost }: SettledClaim): string[] {
+  const released = replaced.length === 0 ? [] : [`  Released: ${list(replaced)}`];
+  if (source.kind === "copy") return [`${claim} is on ${source.node}.`, ...released];
+  if (source.kind !== "backup") return [`${claim} has ${describeDataSource(source)}.`, ...released];
+  const result =
+    lost === 0
+      ? `${claim} has the data of its backup, and restic has verified it.`
+      : `${claim} lacks ${plural(lost, "path")} of its backup. restic has verified the rest.`;
+  return [result, ...released];
+}
+
+/** `failed`: the namespaces whose errors are on the screen. */
+function describeEnding(
+  settled: readonly SettledClaim[],
+  failed: readonly string[],
+): Omit<Ending, "before"> {
+  const count = `${plural(settled.length, "PVC")} ${settled.length === 1 ? "is" : "are"}`;
+  const what = `The restore has failed for ${list(failed)}. The errors are above.`;
+  return {
+    words: { good: `${count} restored, and each app is ready.`, done: `${count} restored` },
+    planned: planToAttach(settled),
+    failures: failed.length === 0 ? [] : [asFault("data", "the restore", what)],
   };
-  const { metadata } = await patchObject(objects, `${PV_API}/${volume}`, {
-    metadata: { annotations },
-  });
-  return { ...result, lost: Number(metadata.annotations[RESTORED_WITHOUT] ?? 0) };
 }
+
+function lossesText(name: PvcName, { lost, items, cause }: RestoreLosses): string {
+  return [
+    `The bucket cannot supply ${plural(lost, "path")} of ${pvcTitle(name)}:`,
+    ...items.map((item) => `  ${printable(item)}`),
+    ...(lost > items.length ? [`  and ${lost - items.length} more`] : []),
+    `restic says: ${cause}`,
+  ].join("\n");
+}
+
+/** `--yes` agrees to the plan, but not to a loss that the plan did not list. */
+async function acceptsTheRest(
+  { partial, yes }: ClaimRestoreFlags,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (partial || yes) return partial === true;
+  return askYesNo("Restore all other files?", "Pass --partial.", false, signal);
+}
+
+function damagedBackupError(
+  name: PvcName,
+  { namespace, restores, run }: RestorePlan,
+  { from, snapshot }: ClaimRestoreFlags,
+): ProviderError {
+  const words = run || restores.length === 0 ? [namespace] : restores.map(toTitle);
+  if (run !== undefined) words.push("--to", run.chosen.id);
+  if (from !== undefined) words.push("--from", pvcTitle(from));
+  if (snapshot !== undefined) words.push("--snapshot", snapshot);
+  return new ProviderError(
+    "data-loss",
+    `a part of the backup of ${pvcTitle(name)} cannot be read`,
+    "To restore all other files:\n    " +
+      ownCommand(`pvc restore ${words.join(" ")} --partial`) +
+      `\n  To choose another backup:\n    ${ownCommand(`pvc list ${namespace}`)}`,
+  );
+}
+
+const toTitle = ({ claim }: ClaimRestore): string => pvcTitle(claim);

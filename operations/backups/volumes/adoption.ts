@@ -1,16 +1,13 @@
 /**
- * Gives a claim a directory that a worker has: it makes a volume for the directory, and reattaches
- * that. The volume gets the name of the directory, by which the backups know it.
+ * Makes a volume for a directory that a worker has, so that a claim can get it. The volume gets the
+ * name of the directory, by which the backups know it.
  */
 import { z } from "zod";
 import { ProviderError } from "../../../base/errors";
-import { PollAgain, poll, within } from "../../../base/wait";
-import type { Limits } from "../../../base/wait";
 import type { VolumeDirectory } from "../../../clients/apps/directories";
 import { localVolumeNode } from "../../../clients/apps/localData";
 import { ifNotFound } from "../../../clients/kube/failure";
-import { KubeRestClient } from "../../../clients/kube/objectClient";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
+import type { KubeRestClient, ObjectApi } from "../../../clients/kube/objectClient";
 import {
   isVolumeBound,
   isProvisionedName,
@@ -24,21 +21,22 @@ import {
   pvApiPath,
   pvcTitle,
 } from "../../../clients/kube/volumes";
-import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { getOwedData, updateOwedData } from "../../../clients/owed/records";
+import type { OwedRecord, OwedWork } from "../../../clients/owed/records";
+import { readOwedClaim } from "../../../clients/owed/savedClaim";
 import { CLAIM_DATA_SINCE, REATTACHED } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
+import type { SavedClaim } from "../../../contract/owedData";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { setRetainPolicy } from "../../../clients/kube/retain";
 import { observeVolumeData } from "../../../observation/apps";
 import { findStrayDirectories, requireOneDirectory } from "../../../observation/directories";
 import { pvsNamed } from "../../stack/releasedVolumes";
 import { refuseMove } from "./choice";
-import { reattachVolume } from "./reattach";
-import type { ReattachRequest, ReattachResult } from "./reattach";
 
-/** A claim that was reattached no longer names its provisioner. */
+const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 const OPENEBS = "openebs.io/local";
-const SETTLE_SECONDS = 600;
 /** No claim has this UID, so Kubernetes calls the volume released. */
 const NO_CLAIM = "00000000-0000-0000-0000-000000000000";
 
@@ -57,7 +55,7 @@ export async function findAdoption(
 ): Promise<Adoption | undefined> {
   const cluster = context.pool.cluster();
   const objects = cluster.objects(context);
-  // An interrupted command can have left the claim without its volume.
+  // The object of its volume can have been deleted.
   const lost = (await listVolumeClaims(objects)).find(
     ({ metadata, spec, status }) =>
       status.phase === "Lost" && [pvcTitle(metadata), spec.volumeName].includes(name),
@@ -89,49 +87,41 @@ function refuseWithoutClaim(name: string): never {
   throw new ProviderError("input", `the cluster does not know the PVC of ${name}`, remedy);
 }
 
-/** Can be repeated. The volume that the claim has until then is retained. */
-export async function adoptVolumeDirectory(
-  api: KubeRequestSender,
-  limits: Limits,
-  adoption: Adoption,
-  dialog: Pick<ReattachRequest, "confirm" | "status" | "isDataGone">,
-): Promise<ReattachResult> {
-  const objects = new KubeRestClient(api, limits);
-  const { volume: name, node } = adoption;
-  const former = await getPersistentVolume(objects, name);
-  if (former !== undefined) refuseMove(former, adoption.claim);
-  if (former === undefined || (localVolumeNode(former, new Map()) ?? node) !== node) {
-    const claim = await requireClaimAndNode(objects, adoption);
-    if (former !== undefined) await removeVolumeObject(objects, former);
-    await objects.create(PV_API, volumeForDirectory(claim, adoption, former));
-  }
-  await poll({ ...within(limits, SETTLE_SECONDS), name, pauseMs: 250 }, async () => {
-    const isNew = (await getPersistentVolume(objects, name))?.status.phase === "Pending";
-    const late = new ProviderError("deadline", `timed out waiting for the volume ${name}`);
-    return isNew ? new PollAgain(late) : undefined;
-  });
-  // After a no, the directory belongs to no claim, as before.
-  const confirm: ReattachRequest["confirm"] = (...question) =>
-    dialog.confirm(...question).catch(async (error: unknown) => {
-      const made = former === undefined && (await getPersistentVolume(objects, name));
-      if (made) await removeVolumeObject(objects, made);
-      throw error;
-    });
-  return reattachVolume(api, limits, { ...dialog, name, claim: adoption.claim, confirm });
-}
-
-async function requireClaimAndNode(objects: KubeRestClient, adoption: Adoption): Promise<KubePvc> {
-  const { volume, node, path } = adoption;
-  const title = pvcTitle(adoption.claim);
+/** Throws unless the PVC can get the directory. Returns whether that has its volume already. */
+export async function requireAdoption(objects: ObjectApi, adoption: Adoption): Promise<boolean> {
+  const { claim, volume, node, path } = adoption;
+  const former = await getPersistentVolume(objects, volume);
+  if (former !== undefined) refuseMove(former, claim);
+  if (former !== undefined && isOnNode(former, node)) return true;
+  const title = pvcTitle(claim);
   const then = `and run up. Then: ${ownCommand(`reattach ${volume} --pvc ${title}`)}`;
-  const claim = await getPvc(objects, adoption.claim);
-  if (claim === undefined) {
+  if (!(await getPvc(objects, claim)) && !(await getOwedData(objects, claim))?.saved) {
     const what = `no app has made the PVC ${title}. The data stays in ${path} on ${node}`;
     throw new ProviderError("input", what, `If you need it, commit that PVC, ${then}`);
   }
-  if ((await objects.get(`/api/v1/nodes/${node}`)) !== undefined) return claim;
+  if ((await objects.get(`/api/v1/nodes/${node}`)) !== undefined) return false;
   const what = `${node} has the data of ${title}, but runs no pods`;
   throw new ProviderError("input", what, `Make it a worker, ${then}`);
+}
+
+const isOnNode = (volume: PersistentVolume, node: string): boolean =>
+  (localVolumeNode(volume, new Map()) ?? node) === node;
+
+/** Makes a released volume for the directory that a held PVC is owed, and notes it in the record. */
+export async function makeVolumeForDirectory(
+  { objects }: OwedWork,
+  record: OwedRecord,
+  directory: Omit<Adoption, "claim">,
+): Promise<OwedRecord> {
+  const adoption = { ...directory, claim: record.claim };
+  if (!(await requireAdoption(objects, adoption))) {
+    const former = await getPersistentVolume(objects, directory.volume);
+    const like = former ?? (await getPersistentVolume(objects, record.former ?? directory.volume));
+    const spec = (await readOwedClaim(objects, record)) ?? {};
+    if (former !== undefined) await removeVolumeObject(objects, former);
+    await objects.create(PV_API, volumeForDirectory(spec, adoption, former, like));
+  }
+  return updateOwedData(objects, record, { filled: directory.volume });
 }
 
 /** A volume cannot change its node. With the policy Retain, its removal leaves the directory. */
@@ -147,23 +137,22 @@ async function removeVolumeObject(
 
 const resources = z.object({ requests: z.object({ storage: z.string() }) });
 
-/** A released volume of the claim. If the claim names it already, Kubernetes binds both again. */
+/** `former`: its volume on another node. `like`: a volume of the same provisioner. */
 function volumeForDirectory(
-  { metadata, spec }: KubePvc,
-  { volume, node, path }: Adoption,
+  spec: SavedClaim["spec"],
+  { claim, volume, node, path }: Adoption,
   former: PersistentVolume | undefined,
+  like: PersistentVolume | undefined,
 ): object {
   const onNode = { key: "kubernetes.io/hostname", operator: "In", values: [node] };
-  const provisioner = metadata.annotations["volume.kubernetes.io/storage-provisioner"];
-  const { namespace, name } = former?.spec.claimRef ?? metadata;
-  const uid = spec.volumeName === volume ? metadata.uid : NO_CLAIM;
+  const { namespace, name } = former?.spec.claimRef ?? claim;
   return {
     metadata: {
       name: volume,
       labels: { [FORMER_RECLAIM_LABEL]: "Delete", ...former?.metadata.labels },
       annotations: {
-        "pv.kubernetes.io/provisioned-by": provisioner ?? OPENEBS,
-        [CLAIM_DATA_SINCE]: metadata.creationTimestamp,
+        [PROVISIONED_BY]: like?.metadata.annotations[PROVISIONED_BY] ?? OPENEBS,
+        [CLAIM_DATA_SINCE]: new Date().toISOString(),
         [REATTACHED]: "true",
         ...former?.metadata.annotations,
       },
@@ -171,7 +160,7 @@ function volumeForDirectory(
     spec: {
       accessModes: spec["accessModes"],
       capacity: resources.parse(spec["resources"]).requests,
-      claimRef: { namespace, name, uid },
+      claimRef: { namespace, name, uid: NO_CLAIM },
       local: { path },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } },
       persistentVolumeReclaimPolicy: "Retain",

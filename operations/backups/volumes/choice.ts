@@ -2,10 +2,17 @@
 import { ProviderError } from "../../../base/errors";
 import { hasRetainPolicy, isVolumeReleased, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { MOVED_FROM, REATTACHED, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
-import { ownCommand } from "../../../contract/commands";
+import { statesItsVolume } from "../../../clients/owed/savedClaim";
 import {
+  MOVED_FROM,
+  REATTACHED,
   REPLACED_BY,
+  RESTORED_SNAPSHOT,
+} from "../../../contract/claimBackups";
+import { ownCommand } from "../../../contract/commands";
+import { continueOwedDataCommand, dueVolume } from "../../../contract/owedData";
+import type { OwedData } from "../../../contract/owedData";
+import {
   isReservedByReattach,
   isVolumeReattaching,
   pvsNamed,
@@ -13,7 +20,6 @@ import {
 } from "../../stack/releasedVolumes";
 import { describeVolume, hasNoData, rankVolumes } from "./contents";
 import type { VolumeContents } from "./contents";
-import { SAVED_CLAIM, savedClaimOf, statesItsVolume } from "./savedClaim";
 
 export interface VolumeWish {
   /** NAMESPACE/CLAIM, or the name of a volume. */
@@ -26,6 +32,7 @@ export interface VolumeFacts {
   all: readonly PersistentVolume[];
   /** The UIDs of the claims that are being deleted. */
   deleted: readonly string[];
+  owed: readonly OwedData[];
   contents: VolumeContents;
 }
 
@@ -58,7 +65,12 @@ function listVolumesToMove({ all }: VolumeFacts, name: string, claim: PvcName): 
 }
 
 /** A repeated command does not give the claim the empty volume that it has just replaced. */
-function listOwnVolumes({ all, deleted, contents }: VolumeFacts, name: string): PersistentVolume[] {
+function listOwnVolumes(facts: VolumeFacts, name: string): PersistentVolume[] {
+  const { all, deleted, owed, contents } = facts;
+  // It continues a wait for a volume, and undoes a restore or a move that has not ended.
+  const record = owed.find(({ claim }) => pvcTitle(claim) === name);
+  const meant = record?.source.kind === "volume" ? record.source.volume : record?.former;
+  if (meant !== undefined) return pvsNamed(all, meant);
   const named = pvsNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
   const begun = named.filter((one) => isVolumeReattaching(one) && !isVolumeReleased(one));
   if (begun.length > 0) return begun;
@@ -68,8 +80,7 @@ function listOwnVolumes({ all, deleted, contents }: VolumeFacts, name: string): 
   const { name: own, annotations, creationTimestamp } = current.metadata;
   const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
   const others = released.filter((one) => !replaced.includes(one));
-  // The claim of a sibling may be gone already, while its volume still counts as bound.
-  const isLosingClaim = deleted.includes(current.spec.claimRef.uid) || SAVED_CLAIM in annotations;
+  const isLosingClaim = deleted.includes(current.spec.claimRef.uid);
   if (isLosingClaim) return hasNoData(current, contents) ? [current, ...others] : [current];
   // A restore makes the newest volume. The command then undoes that restore.
   const undoesRestore =
@@ -86,12 +97,7 @@ export function refuseMove(volume: PersistentVolume, claim: PvcName): void {
   const { name } = volume.metadata;
   const { claimRef } = volume.spec;
   const owner = pvcTitle(claimRef);
-  if (owner === pvcTitle(claim) || isVolumeReleased(volume)) return;
-  if (isReservedByReattach(volume)) {
-    if (savedClaimOf(volume) === undefined) return;
-    const what = `a command that gives the volume ${name} to the PVC ${owner} has not ended`;
-    throw new ProviderError("input", what, `First continue it: ${ownCommand(`reattach ${name}`)}`);
-  }
+  if (owner === pvcTitle(claim) || isVolumeReleased(volume) || isReservedByReattach(volume)) return;
   const retain = hasRetainPolicy(volume) ? "" : `${retainCommand(name)} && `;
   throw new ProviderError(
     "input",
@@ -109,9 +115,21 @@ const retainCommand = (volume: string): string =>
 export function refuseUnfitVolume(
   { volume, claim }: { volume: PersistentVolume; claim: KubePvc | undefined },
   claimName: PvcName,
+  owed: readonly OwedData[],
 ): void {
   const { name, deletionTimestamp } = volume.metadata;
   const wanted = pvcTitle(claimName);
+  const other = owed.find(
+    (one) => dueVolume(one) === name && pvcTitle(one.claim) !== wanted,
+  )?.claim;
+  if (other !== undefined) {
+    const remedy = `To give it to that one: ${continueOwedDataCommand(other.namespace)}`;
+    throw new ProviderError(
+      "input",
+      `the PVC ${pvcTitle(other)} waits for the volume ${name}`,
+      remedy,
+    );
+  }
   refuseMove(volume, claimName);
   if (!hasRetainPolicy(volume) || deletionTimestamp !== undefined) {
     throw new ProviderError(

@@ -1,5 +1,6 @@
 /** `pulumi-microvm reattach NAME`: gives a released volume or a directory to a claim. */
 import { parseUrn } from "../../../base/urn";
+import type { Pod } from "../../../clients/kube/objects";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
@@ -16,10 +17,10 @@ import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
-import { adoptVolumeDirectory, findAdoption } from "./adoption";
+import { findAdoption } from "./adoption";
 import { observeVolumeContents } from "./contents";
-import { reattachSiblings, reattachVolume } from "./reattach";
-import type { PodUsingPvc, ReattachRequest, ReattachResult } from "./reattach";
+import { adoptVolumeDirectory, reattachVolume } from "./reattach";
+import type { AttachedVolume, ReattachRequest } from "./reattach";
 
 export interface ReattachFlags extends StackFlags {
   /** Do not ask before pods are restarted. */
@@ -40,7 +41,7 @@ export function reattachCommand(
     const question = `Restart them in the stack ${stack}?`;
     const confirm = async (
       claim: string,
-      pods: readonly PodUsingPvc[],
+      pods: readonly Pod[],
       isDeleted: boolean,
     ): Promise<void> => {
       terminal.note(restartText(`${claim} of ${stack}`, pods, isDeleted));
@@ -62,13 +63,13 @@ export function reattachCommand(
       const first = adoption
         ? await adoptVolumeDirectory(api, context, adoption, request)
         : await reattachVolume(api, context, request);
-      return reattachSiblings(api, context, request, first);
+      return [first, ...first.siblings];
     });
     return endCommand(site, { ...describeResults(stack, done), before });
   });
 }
 
-function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boolean): string {
+function restartText(claim: string, pods: readonly Pod[], isDeleted: boolean): string {
   const lines = pods.map(({ name, controller }) =>
     controller !== undefined
       ? `  ${name}`
@@ -82,7 +83,7 @@ function restartText(claim: string, pods: readonly PodUsingPvc[], isDeleted: boo
 
 function describeResults(
   stack: string,
-  results: readonly ReattachResult[],
+  results: readonly AttachedVolume[],
 ): Omit<Ending, "before"> {
   const done = results.map((result) => describeOutcome(stack, result)).join(". ");
   const reserved = results.filter(({ isBound }) => !isBound).map(({ claim }) => claim);
@@ -98,13 +99,13 @@ function describeResults(
 
 const describeOutcome = (
   stack: string,
-  { volume, size, claim, isBound }: ReattachResult,
+  { volume, size, claim, isBound }: AttachedVolume,
 ): string =>
   isBound
     ? `The PVC ${claim} of ${stack} has the volume ${volume} (${size})`
     : `The volume ${volume} is reserved for the next PVC ${claim} of ${stack}`;
 
-function describeDetails({ size, isBound, replaced }: ReattachResult): string[] {
+function describeDetails({ size, isBound, replaced }: AttachedVolume): string[] {
   if (isBound) return replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`];
   return [
     `Commit that PVC unless the tree has it, and run ${ownCommand("up")}. If it asks ` +

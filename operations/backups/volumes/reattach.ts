@@ -1,114 +1,81 @@
 /**
- * Gives a released volume to a claim: to the one that had it, or to any other.
+ * Gives a released volume or a directory to a PVC: to the one that had it, or to any other.
  *
  * Example: shop/data had the volume A and was deleted. Flux has made it again, with the empty
- * volume B, which a pod uses. A claim cannot change its volume, so the steps are:
- * 1. Retain B.
- * 2. Reserve A for the name shop/data, and save the new claim on A.
- * 3. Delete the claim, and the pods that keep it from going.
- * 4. Create it as it was saved, with `volumeName: A`. All that Flux or Helm states stays the same.
- * 5. When it is bound, give its fields back to their managers, and remove the saved claim.
- *
- * A claim that is being deleted, and that only its pods hold, gets its own volume again. That
- * volume is retained first. Then the claim is saved on it, the pods end, and step 2 follows.
- *
- * The pods may hold other claims that are being deleted. Their volumes are retained first too.
- *
- * Each round reads the cluster and takes the next step. So a repeated command continues, and a
- * claim that a StatefulSet makes between the steps 3 and 4 is handled like any other.
- *
- * Each deletion names the UID that the round has checked, so the API server refuses it for any
- * other object.
+ * volume B, which a pod uses. After a question, shop/data is owed A, and clients/owed takes the
+ * steps. A PVC that is being deleted, and that only its pods hold, is owed its own volume.
  */
-import { ProviderError } from "../../../base/errors";
-import { PollAgain, poll } from "../../../base/wait";
-import type { RetryAttempt, Limits } from "../../../base/wait";
-import { isConflict } from "../../../clients/kube/failure";
-import { describeRetainedClaim, holdsClaim, isHolderPod } from "../../../clients/kube/heldClaims";
+import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
+import type { Limits } from "../../../base/wait";
+import { isHolderPod, retainHeldVolumes } from "../../../clients/kube/heldClaims";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
-import { parsePod } from "../../../clients/kube/objects";
 import type { Pod } from "../../../clients/kube/objects";
-import { podsApiPath } from "../../../clients/kube/podPaths";
-import { setRetainPolicy } from "../../../clients/kube/retain";
 import {
-  pvcApiPath,
-  pvcTitle,
+  getPersistentVolume,
   getPvc,
-  isVolumeReleased,
   isPvReserved,
-  hasRetainPolicy,
+  isVolumeReleased,
   listDeletedClaims,
   listPersistentVolumes,
-  patchObject,
-  pvApiPath,
+  pvcTitle,
 } from "../../../clients/kube/volumes";
-import type { KubePvc, PvcName, PersistentVolume } from "../../../clients/kube/volumes";
-import type { DeletedClaim } from "../../../contract/deletedClaims";
-import {
-  PV_REATTACHING,
-  REPLACED_BY,
-  isVolumeReattaching,
-  requireOnePv,
-  refuseVolumeWithoutNode,
-  pvsNamed,
-} from "../../stack/releasedVolumes";
-import {
-  createSavedClaim,
-  finishBinding,
-  pointClaimAtVolume,
-  reserveVolume,
-  retainReplacedVolume,
-} from "./binding";
-import type { Volumes } from "./binding";
+import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
+import { handOverOwedData, reserveVolume } from "../../../clients/owed/handOver";
+import { holdOwedClaims, listPodsHolding, mustReplaceClaim } from "../../../clients/owed/hold";
+import { forgetOwedData, getOwedData, listOwedData, oweData } from "../../../clients/owed/records";
+import type { OwedWork } from "../../../clients/owed/records";
+import { repeatRounds } from "../../../clients/owed/rounds";
+import { readSavedClaim } from "../../../clients/owed/savedClaim";
+import { REPLACED_BY } from "../../../contract/claimBackups";
+import type { OwedData } from "../../../contract/owedData";
+import { pvsNamed, refuseVolumeWithoutNode, requireOnePv } from "../../stack/releasedVolumes";
+import { makeVolumeForDirectory, requireAdoption } from "./adoption";
+import type { Adoption } from "./adoption";
 import { choosePvToAttach, refuseUnfitVolume } from "./choice";
 import type { VolumeWish } from "./choice";
-import { changedSinceQuestion, requireAsListed, requireListedPods } from "./consent";
-import type { Consent } from "./consent";
 import { describeVolume, hasNoData } from "./contents";
 import type { VolumeContents } from "./contents";
-import { toOwnerlessClaim, toSavedClaim } from "./savedClaim";
-import { keepSiblingClaims } from "./siblings";
 
-const pauseMs = ({ count }: RetryAttempt): number => Math.min(20 * count, 2000);
-/** How long one step may take. A pod can have a long grace period. */
-const STEP_SECONDS = 600;
-
-const BINDING = "waiting for Kubernetes to bind the PVC";
 const REJOIN =
   "No pod could mount it. Add that worker to the site again, with its name and its volumes, and " +
   "run up. Then repeat the command.";
 
-export interface PodUsingPvc {
-  name: string;
-  uid: string;
-  /** The UID of the controller that makes it again. Undefined: it has none. */
-  controller: string | undefined;
-}
-
-export interface ReattachRequest extends VolumeWish {
+export interface ReattachDialog {
   /**
-   * Called once, before a change that ends pods. Throws to refuse. `isDeleted`: the claim has the
+   * Called once, before a change that ends pods. Throws to refuse. `isDeleted`: the PVC has the
    * volume now, and is being deleted.
    */
-  confirm: (claim: string, pods: readonly PodUsingPvc[], isDeleted: boolean) => Promise<void>;
+  confirm: (claim: string, pods: readonly Pod[], isDeleted: boolean) => Promise<void>;
   status: (text: string) => void;
   /** Absent: the data is known to be there. */
   isDataGone?: (volume: PersistentVolume) => Promise<boolean>;
+}
+
+export interface ReattachRequest extends VolumeWish, ReattachDialog {
   /** Called if a name means several volumes. */
   observeContents?: (volumes: readonly PersistentVolume[]) => Promise<VolumeContents>;
 }
 
-export interface ReattachResult {
+export interface AttachedVolume {
   volume: string;
   size: string;
   claim: string;
-  /** False: there is no such claim, and the volume is reserved for the next one. */
+  /** False: there is no such PVC, and the volume is reserved for the next one. */
   isBound: boolean;
-  /** The volumes that the claim had in between, except those whose data is gone. */
+  /** The volumes that the PVC had in between, except those whose data is gone. */
   replaced: string[];
-  /** The other claims of its pods that were being deleted. Their volumes are retained. */
-  siblings: DeletedClaim[];
+}
+
+export interface ReattachResult extends AttachedVolume {
+  /** The other PVCs of its pods that were being deleted, and have their volumes again. */
+  siblings: AttachedVolume[];
+}
+
+/** A PVC, and the volume that it is to get. */
+interface Pairing {
+  claim: PvcName;
+  volume: string;
 }
 
 export async function reattachVolume(
@@ -118,226 +85,157 @@ export async function reattachVolume(
 ): Promise<ReattachResult> {
   const objects = new KubeRestClient(api, limits);
   const volume = await findVolumeToAttach(objects, request);
-  if (isVolumeReleased(volume) && (await request.isDataGone?.(volume))) {
-    const what = `no worker has the data of the volume ${volume.metadata.name}`;
-    throw new ProviderError("input", what, REJOIN);
+  const { name } = volume.metadata;
+  const pairing = { claim: request.claim ?? volume.spec.claimRef, volume: name };
+  const claim = await getPvc(objects, pairing.claim);
+  if (claim?.metadata.uid !== volume.spec.claimRef.uid) {
+    refuseUnfitVolume({ volume, claim }, pairing.claim, await listOwedData(objects));
+    if (isVolumeReleased(volume) && (await request.isDataGone?.(volume))) {
+      throw new ProviderError("input", `no worker has the data of the volume ${name}`, REJOIN);
+    }
+    if (!isPvReserved(volume) || claim) await refuseVolumeWithoutNode(objects, volume, REJOIN);
   }
-  return new Reattachment(api, limits, request, volume).run();
+  const owed = { source: { kind: "volume", volume: name }, saved: readSavedClaim(volume) } as const;
+  const isOwn = pvcTitle(volume.spec.claimRef) === pvcTitle(pairing.claim);
+  const work = { objects, call: { ...limits, status: request.status } };
+  return attach(work, pairing, isOwn ? owed : { source: owed.source }, request);
+}
+
+/** The same for a directory that the cluster has no volume for, or one on another node. */
+export async function adoptVolumeDirectory(
+  api: KubeRequestSender,
+  limits: Limits,
+  { claim, volume, node, path }: Adoption,
+  dialog: ReattachDialog,
+): Promise<ReattachResult> {
+  const objects = new KubeRestClient(api, limits);
+  const hasVolume = await requireAdoption(objects, { claim, volume, node, path });
+  if (hasVolume) return reattachVolume(api, limits, { ...dialog, name: volume, claim });
+  const work = { objects, call: { ...limits, status: dialog.status } };
+  const source = { kind: "directory", volume, node, path } as const;
+  return attach(work, { claim, volume }, { source }, dialog);
 }
 
 async function findVolumeToAttach(
   objects: KubeRestClient,
   request: ReattachRequest,
 ): Promise<PersistentVolume> {
-  const all = await listPersistentVolumes(objects);
-  const deleted = (await listDeletedClaims(objects)).map(({ uid }) => uid);
+  const [all, deletedClaims, owed] = await Promise.all([
+    listPersistentVolumes(objects),
+    listDeletedClaims(objects),
+    listOwedData(objects),
+  ]);
+  const deleted = deletedClaims.map(({ uid }) => uid);
   const named = pvsNamed(all, request.name);
   const observed = named.length > 1 ? await request.observeContents?.(named) : undefined;
   const contents: VolumeContents = observed ?? new Map();
-  const chosen = choosePvToAttach({ all, deleted, contents }, request);
+  const chosen = choosePvToAttach({ all, deleted, owed, contents }, request);
   for (const one of named.filter((each) => each !== chosen && isVolumeReleased(each))) {
     if (hasNoData(one, contents)) request.status(`passing over ${describeVolume(one, contents)}`);
   }
   return chosen;
 }
 
-/** Reattaches the siblings of a result too, because its pods need them. Returns all results. */
-export async function reattachSiblings(
-  api: KubeRequestSender,
-  limits: Limits,
-  request: Omit<ReattachRequest, "name">,
-  first: ReattachResult,
-): Promise<ReattachResult[]> {
-  const results = [first];
-  // The loop also visits the results that it adds.
-  for (const { siblings } of results) {
-    for (const { volume } of siblings) {
-      if (results.some((one) => one.volume === volume)) continue;
-      results.push(
-        await reattachVolume(api, limits, { ...request, name: volume, claim: undefined }),
-      );
-    }
-  }
-  return results;
+async function attach(
+  work: OwedWork,
+  pairing: Pairing,
+  owed: Pick<OwedData, "source" | "saved">,
+  dialog: ReattachDialog,
+): Promise<ReattachResult> {
+  const { objects } = work;
+  const { claim: name } = pairing;
+  const claim = await getPvc(objects, name);
+  const due = owed.source.kind === "volume" ? pairing.volume : undefined;
+  const pods = claim && mustReplaceClaim(claim, due) ? await ask(work, claim, pairing, dialog) : [];
+  const needsHandOver =
+    (await getOwedData(objects, name)) !== undefined ||
+    (claim === undefined ? owed.saved !== undefined : !hasVolume(claim, due));
+  const ended = needsHandOver ? await handOver(work, { ...owed, claim: name }, pods) : [];
+  const isBound = (await getPvc(objects, name)) !== undefined;
+  if (!isBound) await reserveForNextClaim(work, pairing);
+  const all = await listPersistentVolumes(objects);
+  const siblings = ended.filter(({ claim }) => pvcTitle(claim) !== pvcTitle(name));
+  return {
+    ...(await describeAttached(all, pairing, dialog)),
+    isBound,
+    siblings: await Promise.all(siblings.map((one) => describeAttached(all, one, dialog))),
+  };
 }
 
-const toPodUsingPvc = ({ name, uid, owner }: Pod): PodUsingPvc => ({
-  name,
-  uid,
-  controller: owner?.uid,
-});
+const hasVolume = (claim: KubePvc, volume: string | undefined): boolean =>
+  claim.status.phase === "Bound" && !mustReplaceClaim(claim, volume);
 
-/** What one round has read. */
-interface Found extends Volumes {
-  claim: KubePvc | undefined;
+/** Returns the pods whose end the user has agreed to. Throws if anything has changed meanwhile. */
+async function ask(
+  { objects }: OwedWork,
+  { metadata, spec }: KubePvc,
+  { volume }: Pairing,
+  { confirm }: ReattachDialog,
+): Promise<Pod[]> {
+  const title = pvcTitle(metadata);
+  const listPods = async (): Promise<Pod[]> =>
+    (await listPodsHolding(objects, [metadata])).filter((pod) => !isHolderPod(pod));
+  const readOwner = async (): Promise<string> =>
+    JSON.stringify((await getPersistentVolume(objects, volume))?.spec.claimRef);
+  const [pods, owner] = await Promise.all([listPods(), readOwner()]);
+  if (pods.length === 0) return [];
+  // This comes before the question, because a pod can end at any time.
+  await retainHeldVolumes(objects, pods);
+  await confirm(title, pods, spec.volumeName === volume && Boolean(metadata.deletionTimestamp));
+  const changed = (what: string): UnconfirmedLoss =>
+    new UnconfirmedLoss(`${what} has changed since the question; no volume is lost`);
+  if ((await readOwner()) !== owner) throw changed(`the volume ${volume}`);
+  const uid = (await getPvc(objects, metadata))?.metadata.uid;
+  if (uid !== metadata.uid && !metadata.deletionTimestamp) throw changed(`the PVC ${title}`);
+  const other = (await listPods()).find(({ uid }) => !pods.some((one) => one.uid === uid));
+  if (other === undefined) return pods;
+  throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${title}, but was not listed`);
 }
 
-/** What the next round waits for. Undefined: nothing is left to do. */
-type Waiting = string | undefined;
-
-class Reattachment {
-  private readonly objects: KubeRestClient;
-  private readonly name: string;
-  private readonly claimName: PvcName;
-  private consent: Consent | undefined;
-  private readonly siblings: DeletedClaim[] = [];
-
-  constructor(
-    api: KubeRequestSender,
-    private readonly limits: Limits,
-    private readonly request: ReattachRequest,
-    { metadata, spec: { claimRef } }: PersistentVolume,
-  ) {
-    this.objects = new KubeRestClient(api, limits);
-    this.name = metadata.name;
-    const { namespace, name } = request.claim ?? claimRef;
-    this.claimName = { namespace, name };
+/** Also ends the wait of each other PVC of the namespace that is owed an existing volume. */
+async function handOver(work: OwedWork, owed: OwedData, pods: readonly Pod[]): Promise<Pairing[]> {
+  await oweData(work, [owed]);
+  const listed = pods.map(({ uid }) => uid);
+  const ready = [];
+  for (const record of await holdOwedClaims(work, owed.claim.namespace, listed)) {
+    const { claim, source } = record;
+    if (source.kind === "volume") ready.push(record);
+    if (source.kind !== "directory" || claim.name !== owed.claim.name) continue;
+    ready.push(await makeVolumeForDirectory(work, record, source));
   }
+  return (await handOverOwedData(work, ready)).flatMap(({ claim, source }) =>
+    "volume" in source ? { claim, volume: source.volume } : [],
+  );
+}
 
-  async run(): Promise<ReattachResult> {
-    const { name } = this;
-    const pace = { name, signal: this.limits.signal, pauseMs, deadline: 0 };
-    let last: Waiting;
-    const { volume, others, claim } = await poll(pace, async () => {
-      const found = await this.read();
-      const waiting = await this.step(found).catch((error: unknown) => {
-        if (!isConflict(error)) throw error;
-        return "waiting for a change by another controller";
-      });
-      if (waiting === undefined) return found;
-      if (waiting !== last) {
-        this.request.status(waiting);
-        pace.deadline = Math.min(this.limits.deadline, Date.now() + STEP_SECONDS * 1000);
-      }
-      last = waiting;
-      const remedy = "No volume is lost. Repeat the command to continue.";
-      return new PollAgain(new ProviderError("deadline", `${name}: timed out ${waiting}`, remedy));
-    });
-    return {
-      volume: name,
-      size: volume.spec.capacity.storage,
-      claim: pvcTitle(this.claimName),
-      isBound: claim !== undefined,
-      replaced: await this.listKeptVolumes(others),
-      siblings: this.siblings,
-    };
-  }
-
-  /** The object of a volume stays after the loss of its host, but it keeps no data. */
-  private async listKeptVolumes(others: readonly PersistentVolume[]): Promise<string[]> {
-    const kept: string[] = [];
-    for (const volume of others) {
-      const { name, annotations } = volume.metadata;
-      if (annotations[REPLACED_BY] !== this.name) continue;
-      if (!(await this.request.isDataGone?.(volume))) kept.push(name);
+/** Nothing has to be at hand when that PVC comes, so its wait ends too. */
+async function reserveForNextClaim(work: OwedWork, { claim, volume }: Pairing): Promise<void> {
+  const { objects } = work;
+  await repeatRounds(work, volume, async () => {
+    const all = await listPersistentVolumes(objects);
+    const own = requireOnePv(pvsNamed(all, volume), volume);
+    if (!isVolumeReleased(own) && pvcTitle(own.spec.claimRef) === pvcTitle(claim)) {
+      // The next PVC has come.
+      if (await getPvc(objects, claim)) return undefined;
     }
-    return kept;
-  }
+    const others = pvsNamed(all, pvcTitle(claim)).filter((one) => one !== own);
+    const isReserved = await reserveVolume(objects, own, others, claim);
+    return isReserved ? undefined : "waiting for Kubernetes to reserve the volume";
+  });
+  const record = await getOwedData(objects, claim);
+  if (record !== undefined) await forgetOwedData(objects, record);
+}
 
-  /** Reads the volume first. If it is bound after that, a patch with its version fails. */
-  private async read(): Promise<Found> {
-    const all = await listPersistentVolumes(this.objects);
-    const claim = await getPvc(this.objects, this.claimName);
-    const named = pvsNamed(all, this.name);
-    if (this.consent && named.length === 0) throw changedSinceQuestion(`the volume ${this.name}`);
-    const volume = requireOnePv(named, this.name);
-    return { volume, others: all.filter((one) => one !== volume), claim };
+/** The object of a volume stays after the loss of its host, but it keeps no data. */
+export async function describeAttached(
+  all: readonly PersistentVolume[],
+  { claim, volume }: Pairing,
+  { isDataGone }: Pick<ReattachDialog, "isDataGone">,
+): Promise<AttachedVolume> {
+  const replaced: string[] = [];
+  for (const one of all.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === volume)) {
+    if (!(await isDataGone?.(one))) replaced.push(one.metadata.name);
   }
-
-  private async step(found: Found): Promise<Waiting> {
-    const { objects } = this;
-    const { volume, claim } = found;
-    if (claim?.metadata.uid === volume.spec.claimRef.uid) {
-      if (claim.metadata.deletionTimestamp !== undefined) return this.letClaimGo(found, claim);
-      if (claim.status.phase !== "Bound") return BINDING;
-      if (isVolumeReattaching(volume)) await finishBinding(objects, found, claim);
-      return undefined;
-    }
-    requireAsListed(this.consent, found);
-    refuseUnfitVolume(found, this.claimName);
-    const isReplaced = claim !== undefined && ![this.name, ""].includes(claim.spec.volumeName);
-    // Once the claim is deleted, a refusal would only leave its pods without any claim.
-    if (!isPvReserved(volume) || (isReplaced && claim.metadata.deletionTimestamp === undefined)) {
-      await refuseVolumeWithoutNode(objects, volume, REJOIN);
-    }
-    const pods = isReplaced ? await this.listPods() : [];
-    if (isReplaced && (await this.ask(volume, claim, pods))) return "reading the PVC again";
-    if (isReplaced) await retainReplacedVolume(objects, claim, this.name);
-    const saved = isReplaced ? toSavedClaim(claim) : undefined;
-    const isReady = await reserveVolume(objects, found, this.claimName, saved);
-    if (!isReady) return "waiting for Kubernetes to reserve the volume";
-    if (claim === undefined) return (await createSavedClaim(objects, volume)) ? BINDING : undefined;
-    await this.keepSiblings(pods);
-    if (isReplaced) return this.deleteClaim(claim, pods);
-    if (claim.spec.volumeName === "") await pointClaimAtVolume(objects, claim, this.name);
-    return BINDING;
-  }
-
-  /** Ends the pods of a deleted claim that has the volume, once nothing can be lost by that. */
-  private async letClaimGo(found: Found, claim: KubePvc): Promise<Waiting> {
-    const { volume } = found;
-    // This comes before the question, because a pod can end at any time.
-    if (!hasRetainPolicy(volume)) {
-      await setRetainPolicy(this.objects, volume);
-      return "retaining the volume";
-    }
-    requireAsListed(this.consent, found);
-    refuseUnfitVolume(found, this.claimName);
-    const pods = await this.listPods();
-    await this.keepSiblings(pods);
-    if (await this.ask(volume, claim, pods)) return "reading the PVC again";
-    const { resourceVersion, annotations } = volume.metadata;
-    const saved = JSON.stringify(toOwnerlessClaim(claim));
-    if (annotations[PV_REATTACHING] !== saved) {
-      const metadata = { resourceVersion, annotations: { [PV_REATTACHING]: saved } };
-      await patchObject(this.objects, pvApiPath(volume), { metadata });
-    }
-    return this.deleteClaim(claim, pods);
-  }
-
-  /**
-   * Makes sure that the user agrees to the end of the pods of apps. Returns true if it has asked,
-   * because what this round has read is stale then.
-   */
-  private async ask(
-    volume: PersistentVolume,
-    claim: KubePvc,
-    all: readonly Pod[],
-  ): Promise<boolean> {
-    const pods = all.filter((pod) => !isHolderPod(pod));
-    requireListedPods(this.consent, pods);
-    if (pods.length === 0 || this.consent !== undefined) return false;
-    const isOwn = claim.spec.volumeName === this.name;
-    await this.request.confirm(pvcTitle(this.claimName), pods.map(toPodUsingPvc), isOwn);
-    const isClaimDeleted = claim.metadata.deletionTimestamp !== undefined;
-    this.consent = { volume, claim, pods, isClaimDeleted };
-    return true;
-  }
-
-  /** The pods that keep the claim from going. */
-  private async listPods(): Promise<Pod[]> {
-    const all = await this.objects.list(podsApiPath(this.claimName.namespace));
-    return all.map(parsePod).filter((pod) => holdsClaim(pod, { name: pvcTitle(this.claimName) }));
-  }
-
-  /** Must come before the pods are deleted. Names each sibling once. */
-  private async keepSiblings(pods: readonly Pod[]): Promise<void> {
-    for (const sibling of await keepSiblingClaims(this.objects, this.claimName, pods)) {
-      if (this.siblings.some(({ uid }) => uid === sibling.uid)) continue;
-      this.siblings.push(sibling);
-      this.request.status(describeRetainedClaim(sibling));
-    }
-  }
-
-  private async deleteClaim({ metadata }: KubePvc, pods: readonly Pod[]): Promise<Waiting> {
-    if (metadata.deletionTimestamp === undefined) {
-      await this.objects.delete(pvcApiPath(metadata), metadata.uid);
-    }
-    if (this.consent !== undefined) this.consent.isClaimDeleted = true;
-    // The scheduler gives no node to a pod whose claim is being deleted.
-    for (const { name, uid } of pods) {
-      await this.objects.delete(`${podsApiPath(metadata.namespace)}/${name}`, uid);
-    }
-    return "waiting for the pods and the PVC to end";
-  }
+  const size = all.find(({ metadata }) => metadata.name === volume)?.spec.capacity.storage ?? "";
+  return { volume, size, claim: pvcTitle(claim), isBound: true, replaced };
 }

@@ -5,19 +5,26 @@ import { BACKUP_ANNOTATION } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { plural, shortList } from "../../../contract/plural";
 import { explainCheckFaults } from "./backupFaults";
-import { claimRowNames, claimsSubcommand, joinClaimRows, mayHaveUnseenBackups } from "./claimRows";
+import {
+  claimRowNames,
+  claimsSubcommand,
+  joinClaimRows,
+  mayHaveUnseenBackups,
+  owedClaimNames,
+} from "./claimRows";
 import { MAX_FINDING_NAMES, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
 export function findClaimBackupFaults({ apps }: ObservedStack): StackFinding[] {
-  const { faults = [], restoring = [] } = knownValue(apps?.backups) ?? {};
+  const { faults = [] } = knownValue(apps?.backups) ?? {};
   const gone = knownRows(apps?.claims).flatMap(({ claim, data }) => (data === "gone" ? claim : []));
+  const owed = owedClaimNames(apps);
   // claimData.ts names the cause of these faults.
   const followsFromData = (one: JudgedFault): boolean =>
     "claim" in one &&
     one.kind !== "writer" &&
-    (gone.includes(one.claim) || restoring.includes(one.claim));
+    (gone.includes(one.claim) || owed.includes(one.claim));
   const lost = knownRows(apps?.lostVolumes);
   const withoutLostVolume = (one: JudgedFault): JudgedFault =>
     one.kind === "replaced" && lost.includes(one.released ?? "")

@@ -1,11 +1,20 @@
-/** Finds the claims whose data is gone, is being restored, or is short of copies. Pure. */
-import { knownRows, knownValue } from "../../../base/reading";
+/** Finds the claims whose data is gone, is still to come, or is short of copies. Pure. */
+import { knownRows } from "../../../base/reading";
 import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
+import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
+import { continueOwedDataCommand, describeDataSource } from "../../../contract/owedData";
+import type { OwedData } from "../../../contract/owedData";
 import { list, plural, shortList } from "../../../contract/plural";
 import { foldRows } from "./folding";
-import { claimRowNames, claimsSubcommand, joinClaimRows, mayHaveUnseenBackups } from "./claimRows";
+import {
+  claimRowNames,
+  claimsSubcommand,
+  joinClaimRows,
+  mayHaveUnseenBackups,
+  owedClaimNames,
+} from "./claimRows";
 import type { ClaimRow } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";
 import type { StackFinding } from "./finding";
@@ -20,17 +29,39 @@ const nameData = (rows: readonly ClaimRow[]): string =>
 export function findClaimDataFaults(stack: ObservedStack): StackFinding[] {
   const { apps } = stack;
   if (apps === undefined) return [];
-  const rows = joinClaimRows(apps);
-  const restoring = knownValue(apps.backups)?.restoring ?? [];
+  const owed = owedClaimNames(apps);
+  const rows = joinClaimRows(apps).filter(({ claim }) => !owed.includes(claim));
   return [
+    ...judgeOwedData(knownRows(apps.owed)),
     ...rows.flatMap(judgeCutOffData),
     ...judgeGoneData(rows, mayHaveUnseenBackups(apps), stack.giteaClaim),
-    ...restoring.map((claim) => {
-      const repeat = `Unless it still runs, repeat it:\n${claimsSubcommand("restore", [claim])}`;
-      return asFault("data", `data of ${claim}`, `The restore of ${claim} has not ended.`, repeat);
-    }),
     ...judgeCephCopies(stack, rows),
   ];
+}
+
+/** One finding for each namespace, because its PVCs get their data together. */
+export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
+  return [...new Set(all.map(({ claim }) => claim.namespace))].map((namespace) => {
+    const own = all.filter(({ claim }) => claim.namespace === namespace);
+    const what = [
+      `The pods of ${namespace} wait for their data:`,
+      ...foldRows(
+        own.map(({ claim, source }) => `${pvcTitle(claim)} for ${describeDataSource(source)}`),
+      ),
+    ];
+    return asFault(
+      "data",
+      `data of ${namespace}`,
+      what.join("\n"),
+      "Unless the command that brings it still runs:",
+      continueOwedDataCommand(namespace),
+      "To go on with the former data instead, or else with none:",
+      claimsSubcommand(
+        "accept",
+        own.map(({ claim }) => pvcTitle(claim)),
+      ),
+    );
+  });
 }
 
 function judgeCutOffData(row: ClaimRow): StackFinding[] {

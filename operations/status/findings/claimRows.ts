@@ -2,6 +2,7 @@
 import { knownRows, knownValue } from "../../../base/reading";
 import type { ClaimStatus } from "../../../clients/apps/claims";
 import type { ClaimBackup } from "../../../clients/backups/judge";
+import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import type { AppsStatus } from "../../../observation/apps";
 
@@ -10,6 +11,9 @@ export type ClaimRow = ClaimStatus & Partial<ClaimBackup>;
 export function joinClaimRows({ claims, backups }: AppsStatus): ClaimRow[] {
   return knownRows(claims).map((one) => ({ ...one, ...knownValue(backups)?.claims[one.claim] }));
 }
+
+export const owedClaimNames = (apps: AppsStatus | undefined): string[] =>
+  knownRows(apps?.owed).map(({ claim }) => pvcTitle(claim));
 
 export const claimRowNames = (rows: readonly { claim: string }[]): string[] =>
   rows.map(({ claim }) => claim);

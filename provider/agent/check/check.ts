@@ -37,7 +37,9 @@ import {
   listPersistentVolumes,
   listVolumeClaims,
   patchObject,
+  pvcTitle,
 } from "../../../clients/kube/volumes";
+import { listOwedData } from "../../../clients/owed/records";
 import { CLUSTER_REPOSITORY_END, SITE_REPOSITORY_END } from "../../../contract/backups";
 import type { BackupRetention } from "../../../contract/backups";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../../contract/vmMarks";
@@ -128,7 +130,11 @@ async function checkClaimBackups(check: Check): Promise<void> {
   const claims = await listVolumeClaims(objects);
   const volumes = await listPersistentVolumes(objects);
   const { faults = [] } = judgeClaimBackups({ settings, claims, volumes, snapshots }, Date.now());
-  result.faults.push(...faults);
+  const owed = (await listOwedData(objects)).map(({ claim }) => pvcTitle(claim));
+  result.faults.push(
+    ...owed.map((claim) => ({ kind: "unbound", claim }) as const),
+    ...faults.filter((one) => !("claim" in one && owed.includes(one.claim))),
+  );
   const isIntact = await readBack(check, "claims", restic, shareWords(check));
   check.hasReadClaims = true;
   if (!isIntact) return;

@@ -92,6 +92,9 @@ const RIGHTS = [
   ]),
   ...grant(AGENT, undefined, [
     rule(READ, ["persistentvolumeclaims", "persistentvolumes", "pods", "nodes"]),
+    rule(READ, ["validatingadmissionpolicybindings"], {
+      apiGroups: ["admissionregistration.k8s.io"],
+    }),
     rule(READ, ["etcdmembers"], { apiGroups: ["etcd.k0sproject.io"] }),
     rule(["get"], ["namespaces"], { resourceNames: ["kube-system"] }),
     rule(["create", "delete"], ["pods"]),

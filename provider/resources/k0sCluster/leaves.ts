@@ -19,7 +19,7 @@ import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
 import { FORMER_RECLAIM_LABEL } from "../../../clients/kube/volumes";
 import { DOCS } from "../../../contract/manual";
-import type { TargetNode } from "../../rollout/placement";
+import type { TargetNode } from "../../../clients/kube/podPlacement";
 import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
 import { isMemberWorking } from "../k0sNode/state";
 import { refuseEtcdAlarm } from "../member/alarms";

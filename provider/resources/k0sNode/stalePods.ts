@@ -34,7 +34,7 @@ import { isWorker } from "../../../contract/names";
 import { list, shortList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/k0sNode";
 import type { Context } from "../../lifecycle/resource";
-import { asTargetNode, toleratesSomeTarget } from "../../rollout/placement";
+import { asTargetNode, toleratesSomeTarget } from "../../../clients/kube/podPlacement";
 import { podName } from "../../rollout/podRules";
 import { ifClusterAnswers } from "../member/drainCheck";
 import { findVm, secondsOf, vmChange } from "./vm";

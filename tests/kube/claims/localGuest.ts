@@ -1,6 +1,7 @@
 /** A guest whose scripts run on this machine, where the tests keep the directories of volumes. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { ProviderError } from "../../../base/errors";
 import { assembleScript, encodeScriptParameters } from "../../../clients/ssh/script";
 import type { HostClient } from "../../../clients/host/host";
 
@@ -21,7 +22,7 @@ export const localGuest = (name: string): Pick<HostClient, "name" | "transfer"> 
     let text = "";
     (output ? child.stderr : child.stdout).on("data", (part: Buffer) => (text += part.toString()));
     await once(child, "close");
-    if (!text.endsWith("NONCE done\n")) throw new Error(`${script}: ${text}`);
+    if (!text.endsWith("NONCE done\n")) throw new ProviderError("operation", `${script}: ${text}`);
     return text.split("\n").slice(0, -2);
   },
 });

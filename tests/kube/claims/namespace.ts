@@ -4,6 +4,7 @@ import { dirname, join, relative } from "node:path";
 import { readBackupSettings } from "../../../clients/backups/installation";
 import { judgeClaimBackups } from "../../../clients/backups/judge";
 import type { BucketAccess } from "../../../clients/backups/restic";
+import { parsePod } from "../../../clients/kube/objects";
 import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   PV_API,
@@ -13,12 +14,14 @@ import {
   listVolumeClaims,
   pvcApiPath,
 } from "../../../clients/kube/volumes";
+import { listOwedData } from "../../../clients/owed/records";
 import { withoutCommandMarks } from "../../../contract/commands";
 import { helmMerge } from "../../../contract/json";
 import type { JsonMap } from "../../../contract/json";
 import { listBucketSnapshots } from "../../../observation/backupAgent";
 import type { BackupAgents } from "../../../observation/backupAgent";
 import { explainCheckFaults } from "../../../operations/status/findings/backupFaults";
+import { judgeOwedData } from "../../../operations/status/findings/claimData";
 import { run } from "../../../support/command";
 import { createEmptyRepository } from "../emptyRepository";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
@@ -81,6 +84,26 @@ export class BackupNamespace {
     await soon(`${name} has a node`, async () => {
       const pod = await cluster.objects.get(`${podsApiPath(this.name)}/${name}`);
       return JSON.stringify(pod?.spec).includes("nodeName");
+    });
+  }
+
+  /** Makes the pod app-0, with a controller that makes it again at once. */
+  addRestartingApp(claims: string[], more: JsonMap = {}) {
+    const volumes = claims.map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+    const labels = { app: "app" };
+    const template = { metadata: { labels }, spec: { ...podSpec(...volumes), ...more } };
+    const spec = { podManagementPolicy: "Parallel", selector: { matchLabels: labels }, template };
+    return this.add("apps/v1", "StatefulSet", "app", { spec });
+  }
+
+  async listPods() {
+    return (await cluster.objects.list(podsApiPath(this.name))).map(parsePod);
+  }
+
+  awaitAppOn(node: string) {
+    return soon(`only the app runs, on ${node}`, async () => {
+      const pods = await this.listPods();
+      return pods.map((pod) => `${pod.name} ${pod.node}`).join() === `app-0 ${node}` && pods[0];
     });
   }
 
@@ -177,7 +200,10 @@ export class BackupNamespace {
     if (settings === undefined) throw new Error("the cluster has no bucket");
     const claims = all.filter(({ metadata }) => metadata.namespace === this.name);
     const { faults = [] } = judgeClaimBackups({ settings, claims, volumes, snapshots }, Date.now());
-    const texts = explainCheckFaults(faults).map(({ what, remedy }) => `${what}\n${remedy}`);
+    const owed = judgeOwedData(await listOwedData(cluster.objects, this.name));
+    const texts = [...owed, ...explainCheckFaults(faults)].map(
+      ({ what, remedy }) => `${what}\n${remedy}`,
+    );
     return withoutCommandMarks(texts.join("\n"));
   }
 }

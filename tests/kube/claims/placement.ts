@@ -33,9 +33,10 @@ export function testPlacement() {
     await allow("1", "0");
     await space.addClaim("data", FILES);
     await backUpAndLose(space);
+    await allow("0", "0");
     expect(await space.restore("data", 1)).toMatch(/exceeded quota[^]*needs a second PVC/);
     await allow("2", "0");
-    expect(await space.restore("data", 1)).toMatch(/exceeded quota.*pods=0\n.*is unchanged/);
+    expect(await space.restore("data", 1)).toMatch(/exceeded quota.*pods=0\n.*wait for the data/);
     await allow("2", "1");
     await space.restore("data");
     expect(await space.read("data")).toEqual(FILES);

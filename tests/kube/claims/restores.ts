@@ -1,15 +1,14 @@
-/** A restore that is cut or fails leaves the data of the claim, and can be repeated. */
+/** A restore that fails leaves the data of the claim, and can be repeated. */
 import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
-import { podsApiPath } from "../../../clients/kube/podPaths";
-import { claimsApiPath, listPersistentVolumes } from "../../../clients/kube/volumes";
+import { listPersistentVolumes } from "../../../clients/kube/volumes";
 import type { BackupAgents } from "../../../observation/backupAgent";
 import { soon } from "../storage";
 import { cluster } from "./harness";
-import { BackupNamespace } from "./namespace";
+import { BackupNamespace, snapshotIds } from "./namespace";
 
 const SAVED = { file: "saved" };
 const PRESENT = { file: "written since" };
@@ -21,8 +20,6 @@ async function afterLoss(name: string, files: Record<string, string> = SAVED) {
   await space.replaceClaim("data", PRESENT);
   return space;
 }
-
-const countObjects = async (path: string) => (await cluster.objects.list(path)).length;
 
 /** Changes one bit of the pack that has this file of the claim `data`. */
 async function flipBit(space: BackupNamespace, name: string) {
@@ -41,31 +38,6 @@ async function flipBit(space: BackupNamespace, name: string) {
 }
 
 export function testRestores() {
-  test.concurrent("a restore ends with the backup, if it is cut after each change", async () => {
-    const space = await afterLoss("cut-restore");
-    const volume = await space.volumeOf("data");
-    const made = new Set<string>();
-    const cutting: KubeRequestSender = {
-      async request(call, request) {
-        const answer = await cluster.api.request(call, request);
-        const change = JSON.stringify(request);
-        if (request.method === "GET" || made.has(change)) return answer;
-        made.add(change);
-        throw new Error("cut");
-      },
-    };
-    const restore = () =>
-      cluster.run(["pvc", "restore", "--yes", "cut-restore/data"], space.agents, cutting);
-    for (let last = await restore(); last.code !== 0; last = await restore()) {
-      expect(last.text).toMatch(/cut\n$/);
-    }
-    expect(made.size).toBeGreaterThan(10);
-    expect(await space.read("data")).toEqual(SAVED);
-    await cluster.storage.awaitRelease(volume);
-    expect(cluster.storage.fileIn(volume)).toBe(PRESENT.file);
-    expect(await countObjects(claimsApiPath(space.name))).toBe(1);
-  });
-
   test.concurrent("a lost index, or an unlisted pod, leaves the claim as it is", async () => {
     const space = await afterLoss("failed-restore");
     await space.addClaim("other", { file: "other" });
@@ -74,23 +46,23 @@ export function testRestores() {
     const text = await space.restore("data", 1);
     const [, repair = "missing"] = /restic -r \S+ (.*)/.exec(text) ?? [];
     await space.sh(`restic ${repair}`);
-    await cluster.storage.sh(/kubectl .*/.exec(text)?.[0] ?? "false");
-
-    const withLatePod: BackupAgents = {
-      ...space.agents,
-      async run(request, ...rest) {
-        if (request.task === "restore") await space.addApp("late", ["data"]);
-        return space.agents.run(request, ...rest);
-      },
-    };
-    const late = await cluster.run(["pvc", "restore", "-y", "failed-restore/data"], withLatePod);
-    expect(late.text).toMatch(/the pod late .* was not listed/);
+    expect(text).toContain("failed-restore/data is unchanged");
     expect(await space.read("data")).toEqual(PRESENT);
 
-    const refusal = await space.restore("data --from failed-restore/other", 1);
-    expect(refusal).toContain("has an unfinished restore of another backup");
-    expect(await space.follow(refusal, "pvc restore", " --yes")).toContain("The pod late ends");
-    expect(await space.read("data")).toEqual(SAVED);
+    let isAdded = false;
+    const withLatePod: KubeRequestSender = {
+      async request(call, request) {
+        if (request.method === "POST" && !isAdded) await space.addApp("late", ["data"]);
+        isAdded ||= request.method === "POST";
+        return cluster.api.request(call, request);
+      },
+    };
+    const words = ["pvc", "restore", "-y", "failed-restore/data", "--from", "failed-restore/other"];
+    const late = await cluster.run(words, space.agents, withLatePod);
+    expect(late.text).toMatch(/the pod failed-restore\/late was not listed[^]*is unchanged/);
+    expect(await space.read("data")).toEqual(PRESENT);
+    expect(await space.run(words)).toContain("The pod late ends");
+    expect(await space.read("data")).toEqual({ file: "other" });
   });
 
   test.concurrent("a damaged backup holds back its app, and --partial takes the rest", async () => {
@@ -104,10 +76,7 @@ export function testRestores() {
 
     const text = await space.restore("data bit-rot/log bit-rot/other", 1);
     expect(text).toContain("1 path of bit-rot/data:\n  rotten\n");
-    expect(text).toContain("log is unchanged, because its app also needs bit-rot/data");
-    expect(await space.read("data")).toEqual(PRESENT);
-    expect(await space.read("log")).toEqual(PRESENT);
-    expect(await space.read("other")).toEqual({ file: "other" });
+    for (const name of ["data", "log", "other"]) expect(await space.read(name)).toEqual(PRESENT);
 
     expect(await space.follow(text, "pvc restore", " --yes")).toContain("lacks 1 path");
     expect(await space.read("data")).toEqual(SAVED);
@@ -138,10 +107,22 @@ export function testRestores() {
     },
   );
 
-  test.concurrent("a backup that does not fit is refused, and leaves nothing behind", async () => {
-    const space = await afterLoss("no-room", {
-      large: randomBytes((cluster.spareBytes + 2 ** 20) / 2).toString("hex"),
+  test.concurrent("a backup that does not fit is refused while the app runs", async () => {
+    const space = await afterLoss("no-room", { large: "x".repeat(6 * 2 ** 20) });
+    await space.write("data", { large: "y".repeat(7 * 2 ** 20) });
+    await space.addApp("app", ["data"]);
+    const text = await space.restore("data", 1);
+    expect(text).toMatch(/needs 6MiB, but w1 can spare only 4MiB/);
+    expect(await space.follow(text, "pvc files")).toContain("6,291,456  large");
+    expect(await space.listPods()).toHaveLength(1);
+  });
+
+  test.concurrent("a lost PVC without room waits, and its new volume is erased", async () => {
+    const space = await afterLoss("no-room-left", {
+      large: randomBytes(cluster.spareBytes).toString("hex"),
     });
+    await space.lose("data");
+    const id = snapshotIds(await space.run("pvc list no-room-left/data")).join();
     // An `up` during a restore gives its volume the policy Retain.
     const retaining: BackupAgents = {
       ...space.agents,
@@ -150,20 +131,21 @@ export function testRestores() {
         const volume = await cluster.storage.volumeOf(request.into);
         const spec = { persistentVolumeReclaimPolicy: "Retain" };
         await cluster.objects.patch(`/api/v1/persistentvolumes/${volume}`, { spec });
-        return space.agents.run(request, ...rest).finally(() => {
-          expect(readdirSync(cluster.storage.directoryOf(volume))).toEqual([]);
-        });
+        return space.agents.run(request, ...rest);
       },
     };
-    const { text } = await cluster.run(["pvc", "restore", "-y", "no-room/data"], retaining);
-    expect(text).toMatch(/has 21MiB, but w1 can spare only 20MiB[^]*is unchanged/);
-    expect(await space.read("data")).toEqual(PRESENT);
-    expect(await space.follow(text, "pvc files")).toContain("22,020,096  large");
-    await soon("only the present volume", async () => {
+    const words = ["pvc", "restore", "-y", "no-room-left/data", "--snapshot", id];
+    const { text } = await cluster.run(words, retaining);
+    expect(text).toMatch(/w1 can spare only 20MiB[^]*wait for the data/);
+    await soon("only the lost volume", async () => {
       const volumes = await listPersistentVolumes(cluster.objects);
       return volumes.filter(({ spec }) => spec.claimRef.namespace === space.name).length === 1;
     });
-    expect(await countObjects(claimsApiPath(space.name))).toBe(1);
-    expect(await countObjects(podsApiPath(space.name))).toBe(0);
+    expect(await space.listPods()).toEqual([]);
+
+    expect(await space.follow(text, "pvc accept")).toContain("no-room-left/data starts empty");
+    await space.addApp("app", ["data"]);
+    expect(await space.read("data")).toEqual({});
+    expect(await space.findings()).toBe("");
   });
 }

@@ -3,7 +3,6 @@ import { parseUrn } from "../../../../base/urn";
 import { formatDirectorySize } from "../../../../clients/apps/directories";
 import { pvcTitle } from "../../../../clients/kube/volumes";
 import type { PvcName } from "../../../../clients/kube/volumes";
-import { ownCommand } from "../../../../contract/commands";
 import { list, plural } from "../../../../contract/plural";
 import { takeBaseline } from "../../../ending/baseline";
 import { planToAttach } from "../../../ending/compare";
@@ -13,22 +12,19 @@ import type { ExitCode } from "../../../terminal/errors";
 import { askYesNo } from "../../../terminal/question";
 import type { StackFlags } from "../../../terminal/target";
 import type { Terminal } from "../../../terminal/terminal";
+import { changeNamespace, describeInterruption, describeNamespaceChange } from "../change";
 import { withClaims } from "../command";
+import { describeSettledClaim } from "../restore";
+import { refuseLosses } from "../settle";
+import type { SettledClaim } from "../settle";
 import { planClaimMoves } from "./plan";
 import type { ClaimMove } from "./plan";
-import { moveClaims } from "./steps";
 
 export interface ClaimMoveFlags extends StackFlags {
   /** The VM that gets the PVCs. */
   to: string;
   yes?: boolean;
 }
-
-const interruptionText = (moves: readonly ClaimMove[]): string =>
-  [
-    "If this is interrupted, the apps stay down. Then repeat the command, or go back with:",
-    ...moves.map(({ volume }) => ownCommand(`reattach ${volume.metadata.name}`)),
-  ].join("\n  ");
 
 export function claimsMoveCommand(
   terminal: Terminal,
@@ -39,20 +35,27 @@ export function claimsMoveCommand(
   return withClaims(terminal, flags, async (work, site) => {
     const { urn, signal } = work.call;
     const plan = await planClaimMoves(work, names, to);
-    if (plan.moves.length === 0) {
+    const changes = plan.changes.filter(
+      ({ owed, continued }) => owed.length + continued.length > 0,
+    );
+    if (changes.length === 0) {
       terminal.print(`${to} has ${list(names.map(pvcTitle))} already.`);
       return EXIT.done;
     }
-    terminal.note([...plan.moves.map(moveText), interruptionText(plan.moves)].join("\n"));
+    const lines = [
+      ...plan.moves.map(moveText),
+      ...changes.flatMap(describeNamespaceChange),
+      describeInterruption(changes.map(({ namespace }) => namespace)),
+    ];
+    terminal.note(lines.join("\n"));
     const question = `Move in the stack ${parseUrn(urn).stack}?`;
     const agrees = yes || (await askYesNo(question, "Pass --yes.", false, signal));
     if (!agrees) throw new CliError("nothing was moved", EXIT.usage);
 
     const before = await takeBaseline(site);
-    const moved = await moveClaims(work, plan);
-    for (const { claim, replaced } of moved) {
-      terminal.print(`${claim} is on ${to}. Released: ${list(replaced)}`);
-    }
+    const moved: SettledClaim[] = [];
+    for (const one of changes) moved.push(...(await changeNamespace(work, one, refuseLosses)));
+    for (const line of moved.flatMap(describeSettledClaim)) terminal.print(line);
     const done = `${plural(moved.length, "PVC")} ${moved.length === 1 ? "has" : "have"} moved`;
     const words = { good: `${done}, and each app is ready.`, done };
     // Such an app cannot start until the user has changed it.
@@ -61,19 +64,14 @@ export function claimsMoveCommand(
   });
 }
 
-function moveText({ claim, source, staging, sizeKiB, pods, unmetSelectors }: ClaimMove): string {
-  const to = staging.guest.name;
+function moveText({ claim, source, sizeKiB, unmetSelectors }: ClaimMove): string {
   const size = formatDirectorySize(sizeKiB);
   const lines = [
-    `${pvcTitle(claim.metadata)} moves from ${source.guest.name} to ${to}, with ${size}.`,
+    `${pvcTitle(claim)} moves from ${source.of.node} to ${source.node}, with ${size}.`,
     "Its present volume is released, and not erased.",
   ];
-  for (const { name, hasController } of pods) {
-    const fate = hasController ? "is down during the copy" : "ends, and nothing makes it again";
-    lines.push(`The pod ${name} ${fate}.`);
-  }
   if (unmetSelectors.length > 0) {
-    lines.push(`Its app starts on ${to} only without the nodeSelector ${list(unmetSelectors)}.`);
+    lines.push(`Its app starts there only without the nodeSelector ${list(unmetSelectors)}.`);
   }
   return lines.join("\n  ");
 }

@@ -1,9 +1,8 @@
 /** Decides which PVCs move to a worker, and checks that they can. Changes nothing. */
+import { randomUUID } from "node:crypto";
 import { posix } from "node:path";
 import { ProviderError } from "../../../../base/errors";
-import { formatDirectorySize } from "../../../../clients/apps/directories";
 import { measureGuestDirectory } from "../../../../clients/apps/directoryCopy";
-import type { GuestDirectory } from "../../../../clients/apps/directoryCopy";
 import { localVolumeNode } from "../../../../clients/apps/localData";
 import type { KubeObject } from "../../../../clients/kube/objectClient";
 import {
@@ -14,48 +13,38 @@ import {
   pvcTitle,
 } from "../../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../../clients/kube/volumes";
+import { listOwedData } from "../../../../clients/owed/records";
+import { statesItsVolume } from "../../../../clients/owed/savedClaim";
 import { ownCommand } from "../../../../contract/commands";
 import { DOCS } from "../../../../contract/manual";
-import { isWorker } from "../../../../contract/names";
+import { continueOwedDataCommand, describeDataSource } from "../../../../contract/owedData";
+import type { OwedData } from "../../../../contract/owedData";
 import { list } from "../../../../contract/plural";
-import { isVolumeReattaching, pvsNamed } from "../../../stack/releasedVolumes";
-import { statesItsVolume } from "../../volumes/savedClaim";
-import {
-  findAppOfClaim,
-  listPodsToEnd,
-  listWorkingNodes,
-  refusePodsOnSilentNodes,
-} from "../placement";
-import type { ListedPod } from "../placement";
+import { planNamespaceChange } from "../change";
+import type { NamespaceChange } from "../change";
+import { findAppObstacle, findAppOfClaim, listWorkingNodes } from "../placement";
 import type { ClaimWorkWithHosts } from "../work";
+import {
+  listWorkerGuests,
+  reachDirectory,
+  requireRoomOnWorkers,
+  stagingDirectory,
+} from "../workers";
+import type { DirectoryCopy } from "../workers";
 
 export interface ClaimMove {
-  claim: KubePvc;
-  volume: PersistentVolume;
-  /** The node that has the volume. */
-  node: string;
-  source: GuestDirectory;
-  /** Where the target keeps the copy until it is complete. */
-  staging: GuestDirectory;
+  claim: PvcName;
+  source: DirectoryCopy;
   sizeKiB: number;
-  pods: ListedPod[];
   /** The labels that its app selects, and that the target lacks. */
   unmetSelectors: string[];
 }
 
 export interface ClaimMovePlan {
-  /** The node that gets the volumes. */
-  node: string;
-  /** Without the PVCs that are there already. */
+  /** Without the PVCs that are there already, or on their way. */
   moves: ClaimMove[];
+  changes: NamespaceChange[];
 }
-
-interface WorkerGuest {
-  node: string;
-  guest: GuestDirectory["guest"];
-}
-
-type TargetWorker = WorkerGuest & Pick<KubeObject["metadata"], "labels">;
 
 /** Adds the other local PVCs of the same pods, because a pod needs all of them on its node. */
 export async function planClaimMoves(
@@ -64,15 +53,22 @@ export async function planClaimMoves(
   vm: string,
 ): Promise<ClaimMovePlan> {
   const { objects } = work;
-  const target = await requireTarget(work, vm);
-  const volumes = await listPersistentVolumes(objects);
-  const listed = await objects.list("/api/v1/nodes");
+  const [target, volumes, listed, owed] = await Promise.all([
+    requireTarget(work, vm),
+    listPersistentVolumes(objects),
+    objects.list("/api/v1/nodes"),
+    listOwedData(objects),
+  ]);
   const nodes = new Map(listed.map(({ metadata }) => [metadata.name, metadata]));
   const wanted = new Map(names.map((name) => [pvcTitle(name), name]));
   const moves: ClaimMove[] = [];
   // The loop also visits the PVCs that it adds.
   for (const [title, name] of wanted) {
-    refuseUnfinishedReattach(volumes, title);
+    for (const other of (await findAppOfClaim(objects, name)).claims) {
+      const sibling = { namespace: name.namespace, name: other };
+      if (!wanted.has(pvcTitle(sibling))) wanted.set(pvcTitle(sibling), sibling);
+    }
+    if (isOnItsWay(owed, title, target)) continue;
     const claim = await getPvc(objects, name);
     const volume = volumes.find(({ metadata }) => metadata.name === claim?.spec.volumeName);
     const node = volume && localVolumeNode(volume, nodes);
@@ -81,73 +77,81 @@ export async function planClaimMoves(
       const what = `the cluster has no PVC ${title} with a volume on the disk of one worker`;
       throw new ProviderError("input", what, `To list the PVCs: ${ownCommand("status")}`);
     }
-    for (const other of (await findAppOfClaim(objects, name)).claims) {
-      const sibling = { namespace: name.namespace, name: other };
-      if (!wanted.has(pvcTitle(sibling))) wanted.set(pvcTitle(sibling), sibling);
-    }
-    if (node !== target.node) moves.push(await planMove(work, { claim, volume, node }, target));
+    if (node === target.metadata.name) continue;
+    moves.push(await planMove(work, { claim, volume, node }, target));
   }
-  await requireRoom(work, moves);
-  return { node: target.node, moves };
-}
-
-function listWorkerGuests({ call: { pool } }: ClaimWorkWithHosts): Map<string, WorkerGuest> {
-  return new Map(
-    Object.entries(pool.cluster().config.members)
-      .filter(([, { role, host }]) => isWorker(role) && pool.closed(host) === undefined)
-      .map(([name, { host, address, hostName: node = name }]) => [
-        name,
-        { node, guest: pool.guest(host, { name, address }) },
-      ]),
-  );
-}
-
-async function requireTarget(work: ClaimWorkWithHosts, vm: string): Promise<TargetWorker> {
-  const nodes = await listWorkingNodes(work.objects);
-  const usable = [...listWorkerGuests(work)].flatMap(([name, worker]) => {
-    const node = nodes.find(({ metadata }) => metadata.name === worker.node);
-    return node === undefined ? [] : { ...worker, name, labels: node.metadata.labels };
+  const needs = moves.map(({ source, sizeKiB }) => ({ ...stagingDirectory(source), sizeKiB }));
+  const remedy = `Choose another worker, or grow its volume: ${DOCS}/operations.md#grow-a-volume`;
+  await requireRoomOnWorkers(work, needs, { doing: "the move", remedy });
+  const changes = [...new Set(names.map(({ namespace }) => namespace))].map((namespace) => {
+    const own = moves.filter(({ claim }) => claim.namespace === namespace);
+    return planNamespaceChange(work, namespace, own);
   });
-  const target = usable.find(({ name }) => name === vm);
+  return { moves, changes: await Promise.all(changes) };
+}
+
+async function requireTarget(work: ClaimWorkWithHosts, vm: string): Promise<KubeObject> {
+  const guests = listWorkerGuests(work);
+  const usable = new Map(
+    (await listWorkingNodes(work.objects)).flatMap((node) => {
+      const guest = guests.get(node.metadata.name);
+      return guest === undefined ? [] : [[guest.name, node] as const];
+    }),
+  );
+  const target = usable.get(vm);
   if (target !== undefined) return target;
-  const choice = list(usable.map(({ name }) => name)) || "none";
+  const choice = list([...usable.keys()]) || "none";
   throw new ProviderError("input", `${vm} is no worker that takes pods`, `These do: ${choice}`);
 }
 
-function refuseUnfinishedReattach(volumes: readonly PersistentVolume[], title: string): void {
-  const name = pvsNamed(volumes, title).find(isVolumeReattaching)?.metadata.name;
-  if (name === undefined) return;
-  const what = `a command that gives the volume ${name} to the PVC ${title} has not ended`;
-  throw new ProviderError("input", what, `First continue it: ${ownCommand(`reattach ${name}`)}`);
+/** Whether an interrupted move takes the PVC there. Throws if it waits for other data. */
+function isOnItsWay(owed: readonly OwedData[], title: string, target: KubeObject): boolean {
+  const { claim, source } = owed.find((one) => pvcTitle(one.claim) === title) ?? {};
+  if (claim === undefined || source === undefined) return false;
+  if (source.kind === "copy" && source.node === target.metadata.name) return true;
+  const remedy = `First continue that: ${continueOwedDataCommand(claim.namespace)}`;
+  throw new ProviderError("input", `${title} waits for ${describeDataSource(source)}`, remedy);
 }
 
 async function planMove(
   work: ClaimWorkWithHosts,
-  found: Pick<ClaimMove, "claim" | "volume" | "node">,
-  target: TargetWorker,
+  { claim, volume, node }: { claim: KubePvc; volume: PersistentVolume; node: string },
+  target: KubeObject,
 ): Promise<ClaimMove> {
-  const { objects, call } = work;
-  const { claim, volume, node } = found;
   const title = pvcTitle(claim.metadata);
-  const path = requireMovablePath(claim, volume);
-  await refusePodsOnSilentNodes(objects, claim.metadata);
-  const guest = [...listWorkerGuests(work).values()].find((one) => one.node === node)?.guest;
-  const sizeKiB = guest && (await measureGuestDirectory(call, { guest, path })).usedKiB;
-  if (guest === undefined || sizeKiB === undefined) {
-    const what = `the data of ${title} is out of reach: ${path} on ${node}`;
+  const of = { volume: volume.metadata.name, node, path: requireMovablePath(claim, volume) };
+  const { usedKiB } = await measureGuestDirectory(work.call, reachDirectory(work, of));
+  if (usedKiB === undefined) {
+    const what = `the data of ${title} is out of reach: ${of.path} on ${node}`;
     throw new ProviderError("input", what, `For the cause: ${ownCommand("status")}`);
   }
-  const { nodeSelector = {} } = (await findAppOfClaim(objects, claim.metadata)).spec;
+  const { exists, spec } = await findAppOfClaim(work.objects, claim.metadata);
+  // A nodeSelector that names the present worker can change only after the move.
+  const { nodeSelector = {}, ...rules } = spec;
+  const obstacle = exists ? findAppObstacle(rules, target) : undefined;
+  if (obstacle !== undefined) throw unusableTargetError(title, target.metadata.name, obstacle);
+  // The name is new each time, so a copy never replaces a directory with other data.
+  const name = `pvc-${randomUUID()}`;
+  const path = posix.join(posix.dirname(of.path), name);
   return {
-    ...found,
-    source: { guest, path },
-    staging: { guest: target.guest, path: `${path}.arriving` },
-    sizeKiB,
-    pods: await listPodsToEnd(objects, claim.metadata),
+    claim: claim.metadata,
+    source: { kind: "copy", volume: name, node: target.metadata.name, path, of },
+    sizeKiB: usedKiB,
     unmetSelectors: Object.entries(nodeSelector)
-      .filter(([key, value]) => target.labels[key] !== value)
+      .filter(([key, value]) => target.metadata.labels[key] !== value)
       .map(([key, value]) => `${key}: ${value}`),
   };
+}
+
+function unusableTargetError(title: string, node: string, obstacle: string): ProviderError {
+  const isTaint = obstacle === "taint";
+  const cause = isTaint ? "does not tolerate its taints" : `has a required ${obstacle} to others`;
+  const change = isTaint ? "Give its pods the tolerations" : `Add ${node} to that affinity`;
+  return new ProviderError(
+    "input",
+    `the app of ${title} could not start on ${node}: it ${cause}`,
+    `${change}, run ${ownCommand("up")}, and repeat the command. Or choose another worker.`,
+  );
 }
 
 function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string {
@@ -163,20 +167,4 @@ function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string 
     `${title} cannot move: it names its volume, or that is no directory of a provisioner`,
     `Copy its files into a new PVC: ${DOCS}/apps.md#move-files-into-and-out-of-a-pvc`,
   );
-}
-
-/** Counts all copies against each disk, because their directories usually share one. */
-async function requireRoom({ call }: ClaimWorkWithHosts, moves: ClaimMove[]): Promise<void> {
-  const neededKiB = moves.reduce((sum, { sizeKiB }) => sum + sizeKiB, 0);
-  for (const { staging } of moves) {
-    // The copy replaces what an interrupted one has left.
-    const { usedKiB = 0, spareKiB } = await measureGuestDirectory(call, staging);
-    if (neededKiB <= usedKiB + spareKiB) continue;
-    throw new ProviderError(
-      "input",
-      `the move needs ${formatDirectorySize(neededKiB)}, but ${staging.guest.name} can spare ` +
-        `only ${formatDirectorySize(usedKiB + spareKiB)} in ${posix.dirname(staging.path)}`,
-      `Choose another worker, or grow its volume: ${DOCS}/operations.md#grow-a-volume`,
-    );
-  }
 }

@@ -245,7 +245,6 @@ test("a removed PVC is no fault, and an unread bucket has no verdict", async () 
   const objects = await parseClaimsAndVolumes(boundClaim(PRESENT, ago(99)));
   expect(judgeClaimBackups({ ...objects, settings: SETTINGS, snapshots: undefined }, NOW)).toEqual({
     claims: { "shop/data": { state: "scheduled" } },
-    restoring: [],
   });
 });
 

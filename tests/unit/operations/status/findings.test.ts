@@ -64,7 +64,6 @@ function healthyStack(): ObservedStack {
       backups: {
         claims: { "shop/data": { state: "scheduled", newest: hoursAgo(3) } },
         faults: [],
-        restoring: [],
       },
     }),
   };

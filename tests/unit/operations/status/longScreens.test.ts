@@ -99,7 +99,7 @@ test("the PVCs of a Ceph without quorum are counted, and no restore is advised",
   const statusWith = (cause: string) => {
     const claims = goneClaims(300, cause);
     const saved = claims.map(({ claim }) => [claim, { state: "scheduled" }]);
-    const backups = { claims: Object.fromEntries(saved), faults: [], restoring: [] };
+    const backups = { claims: Object.fromEntries(saved), faults: [] };
     return statusOf({ apps: appsWith({ claims, backups }) }).text;
   };
   expect(statusWith("host forgotten")).toContain("pvc restore");

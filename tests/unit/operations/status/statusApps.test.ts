@@ -82,7 +82,6 @@ describe("a PVC without a backup", () => {
     backups: {
       claims: { "shop/data": { state: "scheduled", ...backup } },
       faults: [],
-      restoring: [],
     },
   });
 

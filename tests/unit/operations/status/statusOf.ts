@@ -27,6 +27,7 @@ export const appsWith = (values: AppValues = {}): AppsStatus => ({
   excludedClaims: asRead(values.excludedClaims ?? []),
   hasK8up: asRead(values.hasK8up ?? false),
   mendedMembers: asRead(values.mendedMembers ?? []),
+  owed: asRead(values.owed ?? []),
   lostVolumes: asRead(values.lostVolumes ?? []),
   strayDirectories: asRead(values.strayDirectories ?? []),
   gaps: [],

@@ -3,10 +3,10 @@
  * a nodeSelector, a required affinity to nodes and a required anti-affinity to pods. It knows
  * neither free memory nor an affinity to pods. Pure.
  */
-import { blockingTaints, selects } from "../../clients/kube/objects";
-import type { KubeLabels, KubeNode, NodeTaint, Pod } from "../../clients/kube/objects";
-import { allowsNode } from "../../clients/kube/volumes";
-import type { PersistentVolume } from "../../clients/kube/volumes";
+import { blockingTaints, selects } from "./objects";
+import type { KubeLabels, KubeNode, NodeTaint, Pod } from "./objects";
+import { allowsNode } from "./volumes";
+import type { PersistentVolume } from "./volumes";
 import { toleratesTaint } from "../../contract/names";
 
 /** A node that may take a pod. */
