@@ -11,7 +11,7 @@
  */
 import { MOVED_FROM } from "../../contract/claimBackups";
 import { getOrCreate } from "../../contract/collections";
-import { pvcTitle } from "../kube/volumes";
+import { isProvisionedName, pvcTitle } from "../kube/volumes";
 import type { PersistentVolume, PvcName } from "../kube/volumes";
 import { volumeDataSince } from "./history";
 import { groupByClaim, listBackupAttempts } from "./receipts";
@@ -107,14 +107,23 @@ function findRenames(
     const rename = { from, volume: one.metadata.name, since: volumeDataSince(one) };
     add(pvcTitle(one.spec.claimRef), { ...rename, firstTry: Infinity });
   }
+  // After two renames without a backup between them, only the volume's UID leads to the first name.
+  for (const [title, ofTitle] of renames) {
+    for (const rename of ofTitle.filter(({ volume }) => isProvisionedName(volume))) {
+      for (const [from, attempts] of stored) {
+        if (attempts.some((one) => isBeforeRename(one, rename))) add(title, { ...rename, from });
+      }
+    }
+  }
   return renames;
 }
 
+const isBeforeRename = (one: BackupAttempt, { volume, firstTry }: Rename): boolean =>
+  readReceipt(one)?.volume === volume && timeOf(one) < firstTry;
+
 /** The former name may have gone on with another volume. Those backups stay behind. */
 function takeUntilRename(former: readonly BackupAttempt[], rename: Rename): BackupAttempt[] {
-  const last = former.findLast(
-    (one) => readReceipt(one)?.volume === rename.volume && timeOf(one) < rename.firstTry,
-  );
+  const last = former.findLast((one) => isBeforeRename(one, rename));
   const end = last === undefined ? rename.since : timeOf(last);
   return former.filter((one) => timeOf(one) <= end);
 }

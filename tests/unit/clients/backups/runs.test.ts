@@ -164,6 +164,12 @@ describe("after a rename", () => {
     expect(summarize(all)).toEqual(Array(3).fill("complete: db 02:01, files 02:01"));
   });
 
+  test("a name that had no backup does not cut off the one before it", () => {
+    const volume = volumeName(1);
+    const last = bare("third/db", at(2), { volume, from: "second/db" });
+    expect(listRuns([...bare("shop/db", at(1), { volume }), ...last], "third")).toHaveLength(2);
+  });
+
   test("the backups under the former name expire", () => {
     const staying = [...renamed(3), ...renamed(4)];
     expect(prune([...both(1), ...both(2), ...staying], { last: 2 })).toEqual(staying);
