@@ -7,6 +7,7 @@ import { HOSTS } from "../lab/machines/network";
 import { checkout } from "../lab/paths";
 import { say, step } from "../support/progress";
 import { backupsTable, measureBackups } from "./backups/measure";
+import { measurePause, pauseTable } from "./backups/pause";
 import { measureBootstrap } from "./bootstrap/measure";
 import { clusterFiguresOf, clusterTable } from "./cluster/figures";
 import { measureCluster } from "./cluster/measure";
@@ -51,6 +52,8 @@ async function figures(options: Options): Promise<string> {
       return print(await measureTraffic(options), trafficTable);
     case "backups":
       return print(await measureBackups(options), backupsTable);
+    case "pause":
+      return print(await measurePause(options), pauseTable);
     case "restore":
       return print(await measureRestore(options), restoreTable);
     case "starts":

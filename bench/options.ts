@@ -15,6 +15,7 @@ const NAMES = [
   "move",
   "images",
   "backups",
+  "pause",
   "restore",
   "help",
   "tree",
@@ -30,7 +31,7 @@ export interface Options {
   json: boolean;
   /** Only for `evaluation`, which requires them. */
   inputs?: Inputs;
-  /** Only for `tree` and `restore`: a built checkout of another release. */
+  /** Only for `tree`, `pause` and `restore`: a built checkout of another release. */
   baseline?: string;
 }
 
@@ -46,6 +47,8 @@ export const USAGE =
   "                move: the copy of an image, compared with ssh tar -S | ssh tar -x;\n" +
   "                images: images load of 1 GiB, compared with ssh ctr images import;\n" +
   "                backups: small and large PVCs, and the pause of a database, in a new lab;\n" +
+  "                pause: a worker's backup of a PVC with many files (--sizes 1000000),\n" +
+  "                compared with --baseline DIR;\n" +
   "                restore: a worker's part of a restore of 2 GiB, compared with restic, and\n" +
   "                with --baseline DIR;\n" +
   "                help: pulumi-microvm --help, compared with node -e 0;\n" +
@@ -81,6 +84,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   move: { defaultSizes: "1", mostVms: 1 },
   images: { defaultSizes: "2", mostVms: 2 },
   backups: { defaultSizes: "3", mostVms: 3 },
+  pause: { defaultSizes: "1000000", mostVms: 10_000_000 },
   restore: { defaultSizes: "1", mostVms: 1 },
   help: { defaultSizes: "1", mostVms: 1 },
   tree: { defaultSizes: "100", mostVms: 1000 },
@@ -129,7 +133,7 @@ function subject(text: string): Subject {
   if (known !== undefined) return known;
   const names =
     "noop, starts, evaluation, cluster, bootstrap, copies, move, images, backups, commands, " +
-    "restore, traffic, help, tree or forecast";
+    "pause, restore, traffic, help, tree or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

@@ -1,200 +1,99 @@
-/** Backs up the PVCs of this worker, one after another. Each attempt ends with a receipt. */
-import { createHash, randomBytes } from "node:crypto";
+/** Backs up the PVCs of this worker, one namespace after another. */
+import { createHash } from "node:crypto";
+import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { errorWithoutRemedy } from "../../base/errors";
-import { outputOf } from "../../base/process";
 import type { BackupRunRequest, ClaimOutcome } from "../../clients/backups/agent";
-import { findLaterLine } from "../../clients/backups/lines";
 import { placeClaims } from "../../clients/backups/placement";
-import type { PlacedClaim } from "../../clients/backups/placement";
-import {
-  claimPathInSnapshot,
-  groupByClaim,
-  listClaimSnapshots,
-  readSnapshotTags,
-} from "../../clients/backups/receipts";
-import type { ListedSnapshot } from "../../clients/backups/receipts";
-import { getPvc, isProvisionedName, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
-import type { PersistentVolume } from "../../clients/kube/volumes";
-import {
-  CLAIM_ACCEPTED,
-  CLAIM_DATA_SINCE,
-  MOVED_FROM,
-  REATTACHED,
-} from "../../contract/claimBackups";
-import { ifWorkerLockIsFree, withWorkerLock } from "./lock";
-import { captureMoment } from "./moment/capture";
-import type { Captured } from "./moment/capture";
-import { whileFrozen, withWatchdog } from "./moment/pause";
-import { readExcludeOptions } from "./options";
-import { saveFiles, saveReceipt } from "./pass";
-import type { AttemptSettings } from "./pass";
-import { listWriters, withVolumeDirectory } from "./volumes";
+import { groupByClaim } from "../../clients/backups/receipts";
+import { pvcTitle } from "../../clients/kube/volumes";
+import { getOrCreate, sum } from "../../contract/collections";
+import { unlessThrown } from "../../contract/errors";
+import { backUpTogether } from "./attempt";
+import type { ClaimToBackUp } from "./attempt";
+import { withWorkerLock } from "./lock";
+import type { ifWorkerLockIsFree } from "./lock";
 import type { Worker } from "./worker";
 
-const MAX_CAUSE_LENGTH = 300;
-
-export interface ClaimToBackUp extends PlacedClaim {
-  /** Its snapshots and receipts in the bucket. */
-  listed: readonly ListedSnapshot[];
-}
-
-/** `withLock` decides what happens to a volume whose earlier backup still runs. */
+/**
+ * Takes each namespace that has a selected PVC on this worker. `withLock` decides what happens to
+ * one whose earlier backup still runs.
+ */
 export async function backUpWorkerClaims(
   worker: Worker,
-  run: BackupRunRequest,
+  { key, time }: BackupRunRequest,
   select: (candidate: ClaimToBackUp) => boolean,
   withLock: typeof ifWorkerLockIsFree = withWorkerLock,
 ): Promise<ClaimOutcome[]> {
-  const [placed, snapshots] = await Promise.all([
-    placeClaims(worker.objects, worker.settings),
-    worker.restic.listSnapshots().then(groupByClaim),
-  ]);
-  const selected = placed
-    .filter(({ node, volume }) => node === worker.node && volume.spec.volumeMode !== "Block")
-    .map((one) => ({ ...one, listed: snapshots.get(pvcTitle(one.claim.metadata)) ?? [] }))
-    .filter(select)
-    // A first backup can take days, so it comes last.
-    .sort((a, b) => Number(a.listed.length === 0) - Number(b.listed.length === 0));
   const outcomes: ClaimOutcome[] = [];
-  for (const one of selected) {
-    const work = async (): Promise<ClaimOutcome | undefined> => {
-      // After a restore meanwhile, a backup of the former volume would look like a second writer.
-      const claim = await getPvc(worker.objects, one.claim.metadata);
-      const isSame = claim?.spec.volumeName === one.volume.metadata.name;
-      const ofRun = describeRun(run, one.claim.metadata.namespace, placed);
-      return isSame ? backUpClaim(worker, { ...one, claim }, ofRun) : undefined;
-    };
-    const outcome = await withLock(worker, one.volume.metadata.name, work);
-    if (outcome !== undefined) outcomes.push(outcome);
+  for (const { name, own, count } of await listNamespaces(worker)) {
+    if (!own.some(select)) continue;
+    const run = createHash("sha256").update(`${key} ${name}`).digest("hex").slice(0, 8);
+    const ofRun = { run, runTime: time, runPvcs: String(count) };
+    let work = (): Promise<ClaimOutcome[] | undefined> =>
+      whileMarked(markOf(worker, name), () => backUpTogether(worker, own, ofRun));
+    // All tasks take the locks in the same order.
+    for (const volume of own.map((one) => one.volume.metadata.name).sort()) {
+      const inner = work;
+      work = () => withLock(worker, volume, inner);
+    }
+    outcomes.push(...((await work()) ?? []));
   }
   return outcomes;
 }
 
-function describeRun(
-  { key, time }: BackupRunRequest,
-  namespace: string,
-  placed: readonly PlacedClaim[],
-): AttemptSettings["tags"] {
-  const own = placed.filter(
-    ({ claim, volume }) =>
-      claim.metadata.namespace === namespace && volume.spec.volumeMode !== "Block",
-  );
-  const run = createHash("sha256").update(`${key} ${namespace}`).digest("hex").slice(0, 8);
-  return { run, runTime: time, runPvcs: String(own.length + (own[0]?.owedSiblings ?? 0)) };
+interface NamespaceToBackUp {
+  name: string;
+  /** Its PVCs on this worker. */
+  own: ClaimToBackUp[];
+  /** The number of its PVCs on all workers. */
+  count: number;
 }
 
-async function backUpClaim(
-  worker: Worker,
-  target: ClaimToBackUp,
-  ofRun: AttemptSettings["tags"],
-): Promise<ClaimOutcome> {
-  const { metadata } = target.claim;
-  const options = readExcludeOptions(metadata.annotations);
-  const attempt: AttemptSettings = {
-    claim: metadata,
-    tags: {
-      ...describeAttempt(target),
-      ...ofRun,
-      node: worker.node,
-      moment: new Date().toISOString(),
-    },
-    excludes: options.words,
-    parent: chooseParent(target),
-  };
-  const outcome: ClaimOutcome = { claim: pvcTitle(metadata), result: "failed" };
-  const fail = (error: unknown): void => {
-    worker.signal.throwIfAborted();
-    const cause = errorWithoutRemedy(error);
-    Object.assign(outcome, { result: "failed", fault: "error", cause });
-  };
-  let read: Captured["kind"] | undefined;
-  const snapshots = listClaimSnapshots(target.listed, metadata.name);
-  if (findLaterLine(target.claim, snapshots, Date.now()) !== undefined) {
-    outcome.fault = "stale";
-  } else {
-    try {
-      const onThaw = (ms: number): void => void (outcome.pauseMs = ms);
-      const { kind, ...found } = await captureVolume(worker, target.volume, attempt, onThaw);
-      read = kind;
-      Object.assign(outcome, options.fault && { fault: "annotation", cause: options.fault }, found);
-      outcome.result = outcome.fault === undefined ? "complete" : "incomplete";
-    } catch (error) {
-      fail(error);
-    }
+/** In the order of their backups. */
+async function listNamespaces(worker: Worker): Promise<NamespaceToBackUp[]> {
+  const [placed, snapshots] = await Promise.all([
+    placeClaims(worker.objects, worker.settings),
+    worker.restic.listSnapshots().then(groupByClaim),
+  ]);
+  const namespaces = new Map<string, NamespaceToBackUp>();
+  for (const one of placed.filter(({ volume }) => volume.spec.volumeMode !== "Block")) {
+    const name = one.claim.metadata.namespace;
+    const count = one.owedSiblings;
+    const namespace = getOrCreate(namespaces, name, () => ({ name, own: [], count }));
+    namespace.count += 1;
+    const listed = snapshots.get(pvcTitle(one.claim.metadata)) ?? [];
+    if (one.node === worker.node) namespace.own.push({ ...one, listed });
   }
-  const { result, fault, cause } = outcome;
-  const fields = { read, result, fault, cause: cause?.slice(0, MAX_CAUSE_LENGTH) };
-  await saveReceipt(worker.restic, attempt, fields).catch(fail);
-  return outcome;
+  // What has got the agent killed comes last, and before it what is most likely to: many files.
+  const ranked = [...namespaces.values()].map((namespace) => ({
+    namespace,
+    killedAt: statSync(markOf(worker, namespace.name), { throwIfNoEntry: false })?.mtimeMs ?? 0,
+    files: sum(namespace.own.map(countFiles)),
+  }));
+  return ranked
+    .sort((a, b) => a.killedAt - b.killedAt || a.files - b.files)
+    .map(({ namespace }) => namespace);
 }
 
-/** The fields by which clients/backups/history.ts tells the volumes of a PVC apart. */
-function describeAttempt({
-  claim: { metadata, spec },
-  volume,
-}: PlacedClaim): AttemptSettings["tags"] {
-  const accepted = metadata.annotations[CLAIM_ACCEPTED];
-  const isChosen =
-    REATTACHED in metadata.annotations || CLAIM_DATA_SINCE in volume.metadata.annotations;
-  return {
-    attempt: randomBytes(8).toString("hex"),
-    volume: spec.volumeName,
-    from: volume.metadata.annotations[MOVED_FROM],
-    since: metadata.creationTimestamp,
-    accepted: String(accepted !== undefined || isChosen),
-    // After a restore, the annotation has no time.
-    chosen: Number.isNaN(Date.parse(accepted ?? "")) ? undefined : accepted,
-  };
-}
+/** A first backup can take days, so it counts as the largest. */
+const countFiles = ({ listed }: ClaimToBackUp): number =>
+  listed.length === 0
+    ? Number.MAX_SAFE_INTEGER
+    : listed.reduce((most, { content }) => Math.max(most, content?.files ?? 0), 0);
 
-/** restic compares inodes, so only a snapshot of the volume's live files saves it any reading. */
-function chooseParent({ claim, listed }: ClaimToBackUp): string | undefined {
-  const isUsable = (one: ListedSnapshot): boolean => {
-    const { read, volume = claim.spec.volumeName } = readSnapshotTags(one);
-    const isData = one.paths.includes(claimPathInSnapshot(claim.metadata.name));
-    return isData && read !== "moment" && volume === claim.spec.volumeName;
-  };
-  return listed
-    .filter(isUsable)
-    .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
-    .at(-1)?.id;
-}
+/** This file exists while the namespace is backed up, and so stays if the agent is killed. */
+const markOf = ({ diskDirectory }: Worker, namespace: string): string =>
+  join(diskDirectory, "unfinished-backups", namespace);
 
-function captureVolume(
-  worker: Worker,
-  volume: PersistentVolume,
-  attempt: AttemptSettings,
-  onThaw: (ms: number) => void,
-): Promise<Captured> {
-  const place = chooseViewPlace(worker, volume);
-  const removePlace = (): Promise<string> => outputOf("rm", ["-rf", "--", place]);
-  worker.status(`backing up ${pvcTitle(attempt.claim)}`);
-  return withVolumeDirectory(worker, volume, async (directory, signal) => {
-    // A power cut may have left it.
-    await removePlace();
-    return captureMoment({
-      directory,
-      place,
-      hasExcludes: attempt.excludes.length > 0,
-      signal,
-      save: (request) => saveFiles(worker, attempt, request),
-      // Two PVCs can have the same pod, and the end of one pause would end the other.
-      whilePaused: (work) =>
-        withWorkerLock(worker, "pause", async () =>
-          whileFrozen(await listWriters(worker, attempt.claim), { signal, onThaw }, work),
-        ),
-      withPlace: (work) =>
-        withWatchdog({ script: 'rm -rf -- "$1"', args: [place] }, () =>
-          work().finally(removePlace),
-        ),
-    });
+async function whileMarked<T>(mark: string, work: () => Promise<T>): Promise<T> {
+  // A full disk must not prevent a backup.
+  unlessThrown(() => {
+    mkdirSync(dirname(mark), { recursive: true, mode: 0o700 });
+    writeFileSync(mark, "");
   });
-}
-
-/** Beside a directory of the provisioner, because a clone cannot leave its file system. */
-function chooseViewPlace({ diskDirectory }: Worker, volume: PersistentVolume): string {
-  const { name } = volume.metadata;
-  const local = isProvisionedName(name) ? localVolumePath(volume) : undefined;
-  return join(local === undefined ? diskDirectory : dirname(local), `.view-of-${name}`);
+  try {
+    return await work();
+  } finally {
+    rmSync(mark, { force: true });
+  }
 }

@@ -1,15 +1,17 @@
 /** One run of `restic backup`: for the files of a PVC, or for its receipt. */
 import { z } from "zod";
 import type { Finished } from "../../base/process";
+import { PollAgain, poll } from "../../base/wait";
+import type { RetryAttempt } from "../../base/wait";
 import { claimPathInSnapshot, receiptPath, toSnapshotTags } from "../../clients/backups/receipts";
 import { RESTIC_EXIT } from "../../clients/backups/restic";
-import type { Restic, ResticOptions } from "../../clients/backups/restic";
+import type { ResticOptions } from "../../clients/backups/restic";
 import { resticCause } from "../../clients/backups/resticErrors";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { fromJson } from "../../contract/json";
-import type { PassRequest, ResticPass } from "./moment/capture";
-import { fromResticItem } from "./moment/fileIndex";
+import type { PassRequest, ResticPass } from "./moment/job";
+import { fromResticItem } from "./moment/walk";
 import { followResticProgress, mountedAs } from "./mounted";
 import type { Worker } from "./worker";
 
@@ -20,7 +22,17 @@ export interface AttemptSettings {
   excludes: readonly string[];
   /** The snapshot whose unchanged files restic need not read. */
   parent: string | undefined;
+  /** Whether the PVC no longer has the volume, as after a restore. */
+  isReplaced: () => Promise<boolean>;
 }
+
+/** A snapshot of the former volume with a later time would look like that of a second cluster. */
+export class VolumeReplaced extends Error {}
+
+const LOCK_WAIT_MS = 3_600_000;
+const LOCK_PAUSE_MS = 10_000;
+
+type PassWorker = Pick<Worker, "restic" | "status" | "signal">;
 
 const message = z.object({
   message_type: z.string(),
@@ -30,35 +42,48 @@ const message = z.object({
   total_files_processed: z.number().default(0),
 });
 
-/** A pruning locks out all backups. `unlock` removes its lock only if it has died. */
-async function runBackup(
-  restic: Restic,
-  { claim, tags }: AttemptSettings,
+/**
+ * A pruning locks out all backups. `unlock` removes its lock only when it has expired, which
+ * restic's own waiting never notices. Each line of status also finds a command that has ended.
+ */
+function runBackup(
+  { restic, status, signal }: PassWorker,
+  { claim, tags, isReplaced }: AttemptSettings,
   words: readonly string[],
   options: ResticOptions,
 ): Promise<Finished> {
   const all = ["backup", "--json", `--host=${claim.namespace}`, ...words];
   all.push(...toSnapshotTags(tags).map((tag) => `--tag=${tag}`));
-  const first = await restic.run(all, options);
-  if (first.code !== RESTIC_EXIT.locked) return first;
-  await restic.run(["unlock"]);
-  return restic.run([...all, "--retry-lock=1h"], options);
+  const pauseMs = ({ count }: RetryAttempt): number => Math.min((count - 1) * 1000, LOCK_PAUSE_MS);
+  const pace = { deadline: Date.now() + LOCK_WAIT_MS, signal, pauseMs, endsInPause: true };
+  return poll(pace, async () => {
+    if (await isReplaced()) throw new VolumeReplaced("the PVC has another volume now");
+    const finished = await restic.until(signal).run(all, options);
+    if (finished.code !== RESTIC_EXIT.locked) return finished;
+    const holder = resticCause(finished.stderr).replace(/.*already /, "");
+    status(`${pvcTitle(claim)} waits for a lock: the bucket is ${holder}`);
+    await restic.until(signal).run(["unlock"]);
+    return new PollAgain(restic.failure(finished));
+  });
 }
 
 /** Throws if restic has made no snapshot. */
 export async function saveFiles(
   { restic, status }: Pick<Worker, "restic" | "status">,
   attempt: AttemptSettings,
-  { kind, directory, parent = attempt.parent, signal, onSaved }: PassRequest,
+  { kind, directory, moment, parent = attempt.parent, signal, onSaved }: PassRequest,
 ): Promise<ResticPass> {
   const top = claimPathInSnapshot(attempt.claim.name);
-  const showProgress = followResticProgress(`backing up ${pvcTitle(attempt.claim)}`, status);
+  const doing = `backing up ${pvcTitle(attempt.claim)}`;
+  status(doing);
+  const showProgress = followResticProgress(doing, status);
   let summary: z.infer<typeof message> | undefined;
   const onLine = (line: string): void => {
     const found = fromJson(message, line);
     if (found?.message_type === "summary") summary = found;
     else if (found?.message_type === "status") showProgress(line);
-    else if (found?.item?.startsWith(`${top}/`)) {
+    // Since 0.20, restic also names what it excludes, in a message of another type.
+    else if (found?.message_type === "verbose_status" && found.item?.startsWith(`${top}/`)) {
       const name = fromResticItem(found.item.slice(top.length + 1));
       onSaved?.(name.replace(/\/$/, ""), found.action !== "unchanged" && !found.item.endsWith("/"));
     }
@@ -72,8 +97,8 @@ export async function saveFiles(
     ...attempt.excludes,
   ];
   const finished = await runBackup(
-    restic.until(signal),
-    { ...attempt, tags: { ...attempt.tags, read: kind } },
+    { restic, status, signal },
+    { ...attempt, tags: { ...attempt.tags, read: kind, moment: moment.toISOString() } },
     words,
     { wrapper: mountedAs(directory, attempt.claim.name), onLine },
   );
@@ -83,12 +108,12 @@ export async function saveFiles(
 }
 
 export async function saveReceipt(
-  restic: Restic,
+  worker: PassWorker,
   attempt: AttemptSettings,
   fields: AttemptSettings["tags"],
 ): Promise<void> {
   const words = ["--force", "--stdin", `--stdin-filename=${receiptPath(attempt.claim.name)}`];
   const tagged = { ...attempt, tags: { ...attempt.tags, ...fields } };
-  const finished = await runBackup(restic, tagged, words, { input: "The tags have the result.\n" });
-  if (finished.code !== 0) throw restic.failure(finished);
+  const finished = await runBackup(worker, tagged, words, { input: "The tags have the result.\n" });
+  if (finished.code !== 0) throw worker.restic.failure(finished);
 }

@@ -15,7 +15,7 @@ import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } fro
 import type { FillJob, Filler } from "./filling";
 import { withWorkerLock } from "./lock";
 import { mountedAs, nameSquashedRoot } from "./mounted";
-import { withVolumeDirectory } from "./volumes";
+import { openVolumeDirectory } from "./volumes";
 import type { Worker } from "./worker";
 
 /** The next one removes what a kill or a power cut has left. */
@@ -52,14 +52,13 @@ export async function putBackIntoClaim(
   if (volume === undefined) throw new ProviderError("operation", `${title} has no volume`);
   const isShared = localVolumePath(volume) !== undefined;
   // The lock keeps the stage out of the backups.
-  return withWorkerLock(worker, volume.metadata.name, () =>
-    withVolumeDirectory(worker, volume, (directory, signal) =>
-      putBackPath(
-        { ...worker, signal, restic: worker.restic.until(signal) },
-        { ...request, title, directory, isShared },
-      ),
-    ),
-  );
+  return withWorkerLock(worker, volume.metadata.name, async () => {
+    const { directory, signal, close } = await openVolumeDirectory(worker, volume);
+    const own = { ...worker, signal, restic: worker.restic.until(signal) };
+    return putBackPath(own, { ...request, title, directory, isShared })
+      .finally(() => signal.throwIfAborted())
+      .finally(close);
+  });
 }
 
 export async function putBackPath(worker: Filler, job: PutBackJob): Promise<PutBackResult> {

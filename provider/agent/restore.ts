@@ -13,7 +13,7 @@ import { fromJson } from "../../contract/json";
 import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } from "./filling";
 import type { FillJob, Filler } from "./filling";
 import { withWorkerLock } from "./lock";
-import { fromResticItem, parseStamp, pathBelow, toResticName, walkFiles } from "./moment/fileIndex";
+import { fromResticItem, parseStamp, pathBelow, toResticName, walkFiles } from "./moment/walk";
 import { awaitVolumeDirectory } from "./volumes";
 import type { Worker } from "./worker";
 

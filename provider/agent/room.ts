@@ -20,7 +20,7 @@ export function spareInodes(path: string, share = RESERVED_SHARE): number {
 }
 
 /** Runs work whose signal aborts as soon as the condition holds. */
-export async function workUntil<T>(
+async function workUntil<T>(
   isOver: () => boolean,
   work: (over: AbortSignal) => Promise<T>,
 ): Promise<T> {

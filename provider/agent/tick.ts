@@ -8,10 +8,11 @@ import type { InstalledBackups } from "../../clients/backups/installation";
 import { listReadyNodes } from "../../clients/backups/placement";
 import { listBackupAttempts } from "../../clients/backups/receipts";
 import { lastScheduledRun, nextScheduledRun } from "../../clients/backups/schedule";
+import type { ClaimToBackUp } from "./attempt";
 import { backUpWorkerClaims } from "./backup";
-import type { ClaimToBackUp } from "./backup";
 import { runDailyCheck } from "./check/check";
 import { ifWorkerLockIsFree, withWorkerLock } from "./lock";
+import { removeLeftViews } from "./places";
 import { deleteLeftHolders } from "./volumes";
 import type { Worker } from "./worker";
 
@@ -19,6 +20,7 @@ const HOUR_MS = 3_600_000;
 
 export async function runWhatIsDue(worker: Worker): Promise<undefined> {
   try {
+    await removeLeftViews(worker);
     await deleteLeftHolders(worker);
     await backUpWhatIsDue(worker);
   } finally {
@@ -52,7 +54,7 @@ async function backUpWhatIsDue(worker: Worker): Promise<void> {
 const hasRunSince = (schedule: string, since: number, now: number): boolean =>
   (nextScheduledRun(schedule, since) ?? Infinity) <= now;
 
-/** An incomplete backup is not repeated before its time, because each try can pause the app. */
+/** An incomplete backup is not due before its time: what a repeat can cure was repeated at once. */
 export function isBackupDue(
   { claim, volume, listed }: ClaimToBackUp,
   { pvcSchedule, created }: Pick<InstalledBackups, "pvcSchedule" | "created">,

@@ -1,20 +1,17 @@
-/** Finds the files of a volume on this worker, and the containers that write to them. */
+/** Finds the files of a volume on this worker. */
 import { existsSync, readFileSync } from "node:fs";
-import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
 import { buildHolderSpec } from "../../clients/backups/holder";
-import { mayWriteTo, nodeOfPod } from "../../clients/backups/placement";
 import { podApiPath, podsApiPath } from "../../clients/kube/podPaths";
 import { getPvc, localVolumePath, mountedClaims } from "../../clients/kube/volumes";
-import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
 import { HOLDER_LABEL } from "../../contract/backups";
 import { ifWorkerLockIsFree } from "./lock";
-import { NotOneMoment } from "./moment/capture";
-import { workUntil } from "./room";
 import type { Worker } from "./worker";
 
 const MOUNT_SECONDS = 300;
+const WATCH_MS = 250;
 
 const listMounts = (): string[] =>
   readFileSync("/proc/self/mounts", "utf8")
@@ -46,34 +43,45 @@ export function awaitVolumeDirectory(
   return poll(pace, () => Promise.resolve(local ?? findMount(volume, pod) ?? new PollAgain(late)));
 }
 
-/** Runs the work with the directory of a volume. If no pod has it mounted, a holder does that. */
-export async function withVolumeDirectory<T>(
+export interface OpenVolume {
+  directory: string;
+  /** Also aborts if the volume is unmounted. */
+  signal: AbortSignal;
+  close: () => Promise<unknown>;
+}
+
+/** If no pod has the volume mounted, a holder does that until it is closed. */
+export async function openVolumeDirectory(
   worker: Worker,
   volume: PersistentVolume,
-  work: (directory: string, signal: AbortSignal) => Promise<T>,
-): Promise<T> {
-  const isLocal = localVolumePath(volume) !== undefined;
-  const workOn = async (pod?: string): Promise<T> => {
-    const directory = await awaitVolumeDirectory(worker, volume, pod);
-    // restic's own mount would keep the volume from following its pod to another worker.
-    const isGone = (): boolean => !isLocal && !listMounts().includes(directory);
-    return workUntil(isGone, (gone) =>
-      work(directory, AbortSignal.any([worker.signal, gone])).finally(() => {
-        if (gone.aborted) throw new Error("its volume was unmounted meanwhile");
-      }),
-    );
-  };
-  if (isLocal || findMount(volume) !== undefined) return workOn();
+): Promise<OpenVolume> {
   const { objects, node } = worker;
+  const isLocal = localVolumePath(volume) !== undefined;
   const { namespace, name } = volume.spec.claimRef;
-  const holder = await objects.create(podsApiPath(namespace), {
-    metadata: { generateName: "backup-holder-", labels: { [HOLDER_LABEL]: node } },
-    spec: buildHolderSpec(name, { nodeName: node, tolerations: [{ operator: "Exists" }] }),
-  });
+  const holder =
+    isLocal || findMount(volume) !== undefined
+      ? undefined
+      : await objects.create(podsApiPath(namespace), {
+          metadata: { generateName: "backup-holder-", labels: { [HOLDER_LABEL]: node } },
+          spec: buildHolderSpec(name, { nodeName: node, tolerations: [{ operator: "Exists" }] }),
+        });
+  let watch: NodeJS.Timeout | undefined;
+  const close = async (): Promise<void> => {
+    clearInterval(watch);
+    if (holder !== undefined) await objects.delete(podApiPath(holder), holder.metadata.uid);
+  };
   try {
-    return await workOn(holder.metadata.uid);
-  } finally {
-    await objects.delete(podApiPath(holder), holder.metadata.uid);
+    const directory = await awaitVolumeDirectory(worker, volume, holder?.metadata.uid);
+    // restic's own mount would keep the volume from following its pod to another worker.
+    const gone = new AbortController();
+    watch = setInterval(() => {
+      if (isLocal || listMounts().includes(directory)) return;
+      gone.abort(new Error("its volume was unmounted meanwhile"));
+    }, WATCH_MS);
+    return { directory, signal: AbortSignal.any([worker.signal, gone.signal]), close };
+  } catch (error) {
+    await close();
+    throw error;
   }
 }
 
@@ -88,27 +96,4 @@ export async function deleteLeftHolders(worker: Worker): Promise<void> {
       objects.delete(podApiPath(pod), pod.metadata.uid),
     );
   }
-}
-
-const containers = z.array(z.object({ containerID: z.string().optional() })).default([]);
-const podStatus = z.object({
-  phase: z.string().default(""),
-  containerStatuses: containers,
-  initContainerStatuses: containers,
-  ephemeralContainerStatuses: containers,
-});
-
-/** The IDs of the containers that write to the PVC. Throws if one is on another worker. */
-export async function listWriters({ objects, node }: Worker, claim: PvcName): Promise<string[]> {
-  const pods = await objects.list(podsApiPath(claim.namespace));
-  return pods.flatMap((pod) => {
-    if (!mayWriteTo(pod, claim.name)) return [];
-    const { phase, ...lists } = podStatus.parse(pod.status);
-    if (nodeOfPod(pod) === node) {
-      const ids = Object.values(lists).flatMap((list) => list.map((one) => one.containerID));
-      return ids.flatMap((id) => id?.split("://")[1] ?? []);
-    }
-    if (phase !== "Running") return [];
-    throw new NotOneMoment("writer", `it is in use on ${node} and on ${nodeOfPod(pod)}`);
-  });
 }

@@ -90,7 +90,7 @@ async function backUpOn(
     const outcomes = await askBackupAgent(agents, request, claimOutcome.array(), node);
     const isDone = (claim: string): boolean => outcomes.some((one) => one.claim === claim);
     if (claims.every(isDone)) return { claims, outcomes };
-    const what = `the PVC has left ${node} meanwhile`;
+    const what = `the PVC has left ${node}, or has got another volume meanwhile`;
     return { claims, outcomes, error: new ProviderError("operation", what, "Repeat the command.") };
   } catch (error) {
     if (call.signal.aborted || !(error instanceof ProviderError)) throw error;

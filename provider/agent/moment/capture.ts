@@ -1,276 +1,212 @@
 /**
- * Backs up a directory as a crash at one moment would have left it. A database survives that.
+ * Backs up the volumes of an app as a crash at one moment would have left them. A database survives
+ * that, and the files that its rows name exist.
  *
- * 1. Back up the live files. If none has changed meanwhile, that is one moment already.
- * 2. Otherwise, pause the writers, and copy the files that have changed into a view.
- * 3. Back up the view. restic takes all other files from the live snapshot.
+ * 1. Back up the live files of each volume.
+ * 2. Pause the writers of the volumes that have changed meanwhile, all at once, and copy what has
+ *    changed into a view of each.
+ * 3. Back up the views. restic takes all other files from the live snapshots.
  *
- * Without room for the copies, the pause lasts through a second backup of the live files.
+ *     uploads    index  live  .  .  .  .  .  .  .  .  .  .  .  unchanged?
+ *     database                index  live  changed!   pause                view
+ *
+ * The live snapshot of a volume that has not changed until after the pause is of that moment too.
+ * So a large, quiet volume needs no view, and does not lengthen the pause. If no volume changes,
+ * nothing is paused. The fault of one volume costs no other its backup.
  */
-import { mkdirSync } from "node:fs";
-import { basename, dirname } from "node:path";
-import { outputOf, startProgram } from "../../../base/process";
-import type { BackupFault } from "../../../clients/backups/receipts";
-import { errorText } from "../../../contract/errors";
-import { whileRoomLasts } from "../room";
-import {
-  FileIndex,
-  isSameStamp,
-  nulSeparated,
-  parentPath,
-  parseStamp,
-  toResticName,
-} from "./fileIndex";
-import type { FileChanges } from "./fileIndex";
-import { UnreadableFiles, View } from "./view";
+import { errorWithoutRemedy } from "../../../base/errors";
+import { pause } from "../../../base/wait";
+import { DisturbedMoment, NotOneMoment } from "./job";
+import type { CaptureJob, Captured, CaptureVolume } from "./job";
+import { LiveSnapshot } from "./live";
+import { isLocalVolume, judgePass, prepareView, takeVolume } from "./take";
+import type { View } from "./view";
+import { toResticName } from "./walk";
 
 /** The longer a backup takes, the more files change. So a long one is repeated before the pause. */
 const LONG_PASS_MS = 300_000;
-/** A smaller file is copied even if it seems to be excluded: restic may only have missed it. */
-const LARGE_BYTES = 16 * 2 ** 20;
+/** Each try can pause the app. */
+const TRIES = 3;
+/** The times of files lag behind the clock by less than this. */
+const CLOCK_TICK_MS = 20;
+/** restic reports an error if it must store again what the bucket has lost. That hides others. */
+const STORED_AGAIN = /storing the file again|the repository could be damaged/;
 
-export type SnapshotKind = "live" | "paused" | "moment";
+/** A volume that seemed quiet has changed, perhaps before the pause. */
+class LateChange extends DisturbedMoment {}
 
-export interface ResticPass {
-  id: string;
-  files: number;
-  /** The first file that restic could not read. */
-  error: string | undefined;
+/** Has a result for each volume. Throws only if the job is cancelled. */
+export async function captureMoment<Volume extends CaptureVolume>(
+  job: CaptureJob<Volume>,
+): Promise<Map<Volume, Captured>> {
+  const parents = new Map<Volume, string>();
+  let viewsAll = false;
+  for (let triesLeft = TRIES - 1; ;) {
+    const round: Round<Volume> = new Round(job, parents, viewsAll, triesLeft > 0);
+    await round.run();
+    if (!round.needsRepeat()) return round.results;
+    if (round.hasLateChange) viewsAll = true;
+    else triesLeft -= 1;
+  }
 }
 
-export interface PassRequest {
-  kind: SnapshotKind;
-  directory: string;
-  /** Default: the last live snapshot of the volume. */
-  parent?: string;
-  signal: AbortSignal;
-  /** Gets each file and directory of the snapshot, and whether restic has read its content. */
-  onSaved?: (name: string, isRead: boolean) => void;
+interface Taken<Volume> {
+  moment: Date;
+  /** The work on each volume after the pause. */
+  rest: Map<Volume, () => Promise<Captured>>;
 }
 
-export interface CaptureJob {
-  directory: string;
-  /** Where the view may be made. */
-  place: string;
-  hasExcludes: boolean;
-  signal: AbortSignal;
-  save(request: PassRequest): Promise<ResticPass>;
-  /** Runs the work while the writers are paused. Throws `NotOneMoment` at the limit. */
-  whilePaused<T>(work: (limit: AbortSignal) => Promise<T>): Promise<T>;
-  /** Removes `place` after the work, also if this process is killed. */
-  withPlace<T>(work: () => Promise<T>): Promise<T>;
-}
+/** One try for all volumes. */
+class Round<Volume extends CaptureVolume> {
+  readonly results = new Map<Volume, Captured>();
+  hasLateChange = false;
+  private isDisturbed = false;
+  private readonly lives = new Map<Volume, LiveSnapshot<Volume>>();
 
-export class NotOneMoment extends Error {
   constructor(
-    readonly fault: BackupFault,
-    cause: string,
-  ) {
-    super(cause);
+    private readonly job: CaptureJob<Volume>,
+    /** The last live snapshot of each volume, which the rounds share. */
+    private readonly parents: Map<Volume, string>,
+    private readonly viewsAll: boolean,
+    private readonly mayRepeat: boolean,
+  ) {}
+
+  needsRepeat(): boolean {
+    return this.hasLateChange || (this.isDisturbed && this.mayRepeat);
   }
-}
 
-export interface Captured {
-  /** The snapshot that is the backup. */
-  kind: SnapshotKind;
-  /** Absent if it is complete. */
-  fault?: BackupFault;
-  cause?: string;
-}
-
-interface LivePass extends ResticPass {
-  index: FileIndex;
-  /** The files and directories of the index that the snapshot lacks. */
-  unsaved: Set<string>;
-  /** Whether anything that is not excluded has changed meanwhile. */
-  hasChanged: boolean;
-}
-
-/** Throws if there is no snapshot. */
-export async function captureMoment(job: CaptureJob): Promise<Captured> {
-  const began = Date.now();
-  let live = await saveLiveFiles(job);
-  if (live.hasChanged && Date.now() - began > LONG_PASS_MS)
-    live = await saveLiveFiles(job, live.id);
-  if (!live.hasChanged) return judgePass("live", live, live);
-  try {
-    return await saveMoment(job, live);
-  } catch (error) {
-    job.signal.throwIfAborted();
-    const other = error instanceof UnreadableFiles ? "unreadable" : "error";
-    const fault = error instanceof NotOneMoment ? error.fault : other;
-    return { kind: "live", fault, cause: errorText(error) };
-  }
-}
-
-async function saveLiveFiles(job: CaptureJob, parent?: string): Promise<LivePass> {
-  const { directory, signal } = job;
-  const index = await FileIndex.scan(directory, signal);
-  await flush(directory, signal);
-  const saved = new Set<string>();
-  const onSaved = (name: string): void => void saved.add(name);
-  const pass = await job.save({
-    kind: "live",
-    directory,
-    signal,
-    onSaved,
-    ...(parent && { parent }),
-  });
-  const unsaved = new Set<string>();
-  for (const [path, { stamp }] of index.entries) {
-    if (saved.has(toResticName(path))) continue;
-    if (path !== "" && "fd".includes(parseStamp(stamp).type)) unsaved.add(path);
-  }
-  const { changed } = await index.findChanges(signal);
-  await renewCtimes(job, changed.keys());
-  // Each removal changes a directory too.
-  const hasChanged = [...changed].some(([path, now]) => !isExcluded(job, { unsaved }, path, now));
-  return { ...pass, index, unsaved, hasChanged };
-}
-
-/** After this, the next write through mmap changes the ctime of its file. */
-const flush = (directory: string, signal: AbortSignal): Promise<string> =>
-  outputOf("sync", ["--file-system", directory], { signal });
-
-/**
- * Further writes through mmap change no time. So a later backup could take the outdated content of
- * a changed file from the live snapshot. A new atime gives it a new ctime too.
- */
-async function renewCtimes(
-  { directory, signal }: CaptureJob,
-  paths: Iterable<string>,
-): Promise<void> {
-  const words = ["--null", "--no-run-if-empty", "touch", "-a", "--no-create", "--no-dereference"];
-  const options = { cwd: directory, output: "duplex", signal } as const;
-  const { child, finished } = startProgram("xargs", words, options);
-  child.stdin?.end(nulSeparated(paths));
-  await finished;
-}
-
-/** Only restic can evaluate the patterns. So what it has left out counts as excluded. */
-function isExcluded(
-  job: CaptureJob,
-  live: Pick<LivePass, "unsaved">,
-  path: string,
-  changedTo?: string,
-): boolean {
-  if (!job.hasExcludes) return false;
-  for (let above = parentPath(path); above !== ""; above = parentPath(above)) {
-    if (live.unsaved.has(above)) return true;
-  }
-  if (!live.unsaved.has(path)) return false;
-  const now = changedTo === undefined ? undefined : parseStamp(changedTo);
-  return now === undefined || now.type === "d" || now.bytes > LARGE_BYTES;
-}
-
-function judgePass(kind: SnapshotKind, pass: ResticPass, { index, unsaved }: LivePass): Captured {
-  if (pass.error !== undefined) return { kind, fault: "unreadable", cause: pass.error };
-  const top = parseStamp(index.entries.get("")?.stamp ?? "");
-  let hasFiles = false;
-  for (const [path, { stamp }] of index.entries) {
-    const { type, device } = parseStamp(stamp);
-    hasFiles ||= type === "f";
-    if (type !== "d" || device === top.device || unsaved.has(path)) continue;
-    return { kind, fault: "unreadable", cause: `./${toResticName(path)} is another file system` };
-  }
-  if (pass.files > 0 || !hasFiles) return { kind };
-  return { kind, fault: "empty", cause: "the backup has none of the files of the PVC" };
-}
-
-/** The entries that the live snapshot does not have as they are now, except the directories. */
-function selectFilesToCopy(
-  job: CaptureJob,
-  live: LivePass,
-  { changed, removed }: FileChanges,
-): Map<string, string> {
-  const files = new Map<string, string>();
-  const consider = (path: string): void => {
-    const stamp = changed.get(path) ?? live.index.entries.get(path)?.stamp;
-    if (stamp === undefined || removed.has(path) || parseStamp(stamp).type === "d") return;
-    if (!isExcluded(job, live, path, changed.get(path))) files.set(path, stamp);
-  };
-  for (const path of [...changed.keys(), ...live.unsaved]) consider(path);
-  if (!job.hasExcludes) return files;
-  // `--exclude-caches` reads this file.
-  for (const path of live.index.entries.keys()) {
-    if (basename(path) === "CACHEDIR.TAG") consider(path);
-  }
-  return files;
-}
-
-function saveMoment(job: CaptureJob, live: LivePass): Promise<Captured> {
-  mkdirSync(dirname(job.place), { recursive: true, mode: 0o700 });
-  return job.withPlace(async () => {
-    const view = new View(job.directory, live.index, job.place);
-    const hasView = await view.prepare(job.signal);
-    let lacksRoom = !hasView;
-    const paused = job.whilePaused(async (limit) => {
-      const changes = await live.index.findChanges(limit);
-      if (changes.error !== undefined) throw new UnreadableFiles(changes.error);
-      const files = selectFilesToCopy(job, live, changes);
-      lacksRoom ||= !view.hasRoomFor(files);
-      const pass = lacksRoom ? await saveWhilePaused(job, live, limit) : undefined;
-      if (pass === undefined) await view.copy(files, changes, limit);
-      await requireUnchanged(job, live, changes, limit);
-      return { changes, files, pass };
-    });
-    const taken = await paused.catch((error: unknown) => {
-      if (!lacksRoom || !(error instanceof NotOneMoment) || error.fault !== "pause") throw error;
-      throw new NotOneMoment("room", NO_ROOM);
-    });
-    if (taken.pass !== undefined) return judgePass("paused", taken.pass, live);
-    await view.complete(taken.files, taken.changes, job.signal);
-    return judgePass("moment", await saveView(job, live, view, taken.files), live);
-  });
-}
-
-const NO_ROOM = "the worker's disk has no room for a copy of the files that have changed";
-
-async function saveWhilePaused(
-  job: CaptureJob,
-  live: LivePass,
-  signal: AbortSignal,
-): Promise<ResticPass> {
-  // The next backup has this snapshot as its parent.
-  await flush(job.directory, signal);
-  return job.save({ kind: "paused", directory: job.directory, parent: live.id, signal });
-}
-
-/** A machine outside the cluster can write to a share, and a restarted container is not paused. */
-async function requireUnchanged(
-  job: CaptureJob,
-  live: LivePass,
-  before: FileChanges,
-  signal: AbortSignal,
-): Promise<void> {
-  for (const [path, stamp] of (await live.index.findChanges(signal)).changed) {
-    if (isSameStamp(before.changed.get(path), stamp)) continue;
-    if (isExcluded(job, live, path, stamp)) continue;
-    const name = toResticName(path);
-    throw new NotOneMoment("writer", `./${name} has changed while its pods were paused`);
-  }
-}
-
-/** A snapshot in which restic has read a hole has zeros for data, so it must never count. */
-function saveView(
-  job: CaptureJob,
-  live: LivePass,
-  view: View,
-  files: ReadonlyMap<string, string>,
-): Promise<ResticPass> {
-  const copied = new Set([...files.keys()].map(toResticName));
-  const wrong = new AbortController();
-  const onSaved = (name: string, isRead: boolean): void => {
-    if (!isRead || copied.has(name)) return;
-    wrong.abort(new UnreadableFiles(`the live snapshot lacks ./${name}`));
-  };
-  return whileRoomLasts(job.place, async (isFull) => {
-    const signal = AbortSignal.any([job.signal, wrong.signal, isFull]);
-    return job
-      .save({ kind: "moment", directory: view.tree, parent: live.id, signal, onSaved })
-      .finally(() => {
-        wrong.signal.throwIfAborted();
-        if (isFull.aborted) throw new NotOneMoment("room", NO_ROOM);
+  async run(): Promise<void> {
+    const began = Date.now();
+    let lives = await this.saveLiveFiles(this.job.volumes);
+    if (lives.some((one) => one.hasChanged) && Date.now() - began > LONG_PASS_MS) {
+      lives = await this.saveLiveFiles(lives.map(({ volume }) => volume));
+    }
+    // A volume may have changed while restic read the later ones.
+    for (const live of lives.slice(0, -1).filter((one) => !one.hasChanged)) {
+      await this.attempt(live.volume, async () => {
+        live.hasChanged = (await findChange(live)) !== undefined;
       });
-  });
+    }
+    const busy = lives.filter((one) => this.isOpen(one) && (one.hasChanged || this.viewsAll));
+    const quiet = lives.filter((one) => this.isOpen(one) && !busy.includes(one));
+    const places = busy.map(({ volume }) => volume.place);
+    const moment =
+      busy.length === 0
+        ? lives.at(-1)?.began
+        : await this.job
+            .withPlaces(places, () => this.takeMoment(busy, quiet))
+            .catch((error: unknown) => this.failAll(lives, error));
+    for (const live of quiet.filter((one) => this.isOpen(one))) {
+      this.results.set(live.volume, judgePass(live, "live", live.pass, moment ?? live.began));
+    }
+  }
+
+  private async saveLiveFiles(volumes: readonly Volume[]): Promise<LiveSnapshot<Volume>[]> {
+    this.lives.clear();
+    for (const volume of volumes) {
+      await this.attempt(volume, async () => {
+        let live = await LiveSnapshot.save(volume, this.parents.get(volume));
+        if (STORED_AGAIN.test(live.pass.error ?? "")) {
+          live = await LiveSnapshot.save(volume, live.pass.id);
+        }
+        this.lives.set(volume, live);
+        this.parents.set(volume, live.pass.id);
+      });
+    }
+    return [...this.lives.values()];
+  }
+
+  /** Returns the moment. */
+  private async takeMoment(
+    busy: readonly LiveSnapshot<Volume>[],
+    quiet: readonly LiveSnapshot<Volume>[],
+  ): Promise<Date> {
+    const views = new Map<LiveSnapshot, View | undefined>();
+    for (const live of busy) {
+      await this.attempt(live.volume, async () => views.set(live, await prepareView(live)));
+    }
+    const ready = busy.filter((live) => views.has(live));
+    const volumes = ready.map(({ volume }) => volume);
+    let taken: Taken<Volume> = { moment: new Date(), rest: new Map() };
+    try {
+      const work = (limit: AbortSignal) => this.takeVolumes(ready, views, limit);
+      if (ready.length > 0) taken = await this.job.whilePaused(volumes, work);
+    } catch (error) {
+      this.failAll(ready, error);
+    }
+    for (const live of quiet) await this.attempt(live.volume, () => requireQuiet(live));
+    for (const [volume, finish] of taken.rest) {
+      if (this.needsRepeat()) break;
+      await this.attempt(volume, async () => this.results.set(volume, await finish()));
+    }
+    return taken.moment;
+  }
+
+  /** Side by side, so that a slow volume does not use up the time of the others. */
+  private async takeVolumes(
+    lives: readonly LiveSnapshot<Volume>[],
+    views: ReadonlyMap<LiveSnapshot, View | undefined>,
+    limit: AbortSignal,
+  ): Promise<Taken<Volume>> {
+    // Each earlier write has an earlier time. A later one whose time lags ends before the walks.
+    const began = new Date(Date.now() + 1);
+    await pause(CLOCK_TICK_MS);
+    const walks = new Map(
+      lives.map((one) => [one, one.index.findChanges(AbortSignal.any([one.volume.signal, limit]))]),
+    );
+    const isLocal = lives.every(({ volume }) => isLocalVolume(volume));
+    const walked = Promise.allSettled(walks.values());
+    const shared = { began, limit, isLocal, walked, copiedBytes: 0 };
+    const rest: Taken<Volume>["rest"] = new Map();
+    const steps = [...walks].map(([live, changes]) => {
+      const take = async () =>
+        rest.set(live.volume, await takeVolume(live, views.get(live), await changes, shared));
+      return this.attempt(live.volume, take, limit);
+    });
+    await Promise.all(steps);
+    return { moment: began, rest };
+  }
+
+  private isOpen({ volume }: LiveSnapshot<Volume>): boolean {
+    return !this.results.has(volume);
+  }
+
+  /** Runs a step of one volume. If that fails, the volume has its result, and the others go on. */
+  private async attempt(
+    volume: Volume,
+    step: () => Promise<unknown>,
+    limit?: AbortSignal,
+  ): Promise<void> {
+    await step().catch((error: unknown) => {
+      const isLate = limit?.aborted === true && !(error instanceof NotOneMoment);
+      this.fail(volume, isLate ? limit.reason : error);
+    });
+  }
+
+  private failAll(lives: readonly LiveSnapshot<Volume>[], error: unknown): undefined {
+    this.job.signal.throwIfAborted();
+    for (const live of lives) if (this.isOpen(live)) this.fail(live.volume, error);
+  }
+
+  /** The live snapshot stays, as an incomplete backup. */
+  private fail(volume: Volume, thrown: unknown): void {
+    this.job.signal.throwIfAborted();
+    const error: unknown = volume.signal.aborted ? volume.signal.reason : thrown;
+    this.isDisturbed ||= error instanceof DisturbedMoment;
+    this.hasLateChange ||= error instanceof LateChange;
+    const live = this.lives.get(volume);
+    this.results.set(volume, {
+      ...(live && { kind: "live", snapshot: live.pass.id, moment: live.began }),
+      fault: error instanceof NotOneMoment ? error.fault : "error",
+      cause: errorWithoutRemedy(error),
+    });
+  }
+}
+
+const findChange = async (live: LiveSnapshot): Promise<string | undefined> =>
+  live.findIncludedChange(await live.index.findChanges(live.volume.signal));
+
+async function requireQuiet(live: LiveSnapshot): Promise<void> {
+  const path = await findChange(live);
+  if (path !== undefined) throw new LateChange("writer", `./${toResticName(path)} has changed`);
 }

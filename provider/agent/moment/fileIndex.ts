@@ -1,84 +1,18 @@
 /**
- * Finds the files of a directory that have changed. It compares the inode and the ctime, which no
- * program can set, and needs no clock.
+ * Remembers the entries of a directory, and finds those that have changed since.
  *
- * A name can have any bytes, so each character of a path here stands for one byte: Latin-1.
+ * A large PVC has millions of files, and a Map of strings takes several times their length. So the
+ * entries are packed into buffers, and a hash table has their numbers.
  */
-import { startProgram } from "../../../base/process";
+import { isSameStamp, toResticName, walkFiles } from "./walk";
 
-/** The identity, the room, and then the attributes that a copy has too. */
-const FORMAT = String.raw`%D:%i:%C@ %b %y %s %m %U %G %T@/%p\0`;
+const BLOCK_ENTRIES = 1024;
 
-export interface FileState {
-  device: number;
-  /** As find prints it: `f`, `d`, `l`, and so on. */
-  type: string;
-  bytes: number;
-  allocatedBytes: number;
-}
-
-export function parseStamp(stamp: string): FileState {
-  const [identity = "", blocks, type = "", bytes] = stamp.split(" ", 4);
-  return {
-    device: parseInt(identity),
-    type,
-    bytes: Number(bytes),
-    allocatedBytes: Number(blocks) * 512,
-  };
-}
-
-/** What a faithful copy has too. Each directory has a size of its own. */
-export const attributesInStamp = (stamp: string): string =>
-  stamp.replace(/^\S+ \S+ /, "").replace(/^d \d+/, "d");
-
-const withoutRoom = (stamp: string): string => stamp.replace(/ \d+/, "");
-
-/** The room of a file changes without a write, when the kernel allocates or releases its blocks. */
-export const isSameStamp = (earlier: string | undefined, stamp: string): boolean =>
-  earlier === stamp || (earlier !== undefined && withoutRoom(earlier) === withoutRoom(stamp));
-
-const deviceAndInode = (stamp = ""): string => stamp.split(":", 2).join();
-
-export const pathBelow = (directory: string, path: string): Buffer =>
-  Buffer.concat([Buffer.from(`${directory}/`), Buffer.from(path, "latin1")]);
-
-/** The input of `xargs -0`, and the like. */
-export const nulSeparated = (paths: Iterable<string>): Buffer =>
-  Buffer.from([...paths].map((path) => `./${path}\0`).join(""), "latin1");
-
-/** Empty for a file of the top directory. */
-export const parentPath = (path: string): string =>
-  path.slice(0, Math.max(0, path.lastIndexOf("/")));
-
-/** The form in which a path is compared with one from restic's JSON, which has only valid UTF-8. */
-export const toResticName = (path: string): string =>
-  /[\x80-\xff]/.test(path) ? fromResticItem(Buffer.from(path, "latin1").toString()) : path;
-export const fromResticItem = (item: string): string => item.replace(/\ufffd+/g, "\ufffd");
-
-/**
- * Visits each entry but the sockets, a directory before its content. The top directory has the
- * empty path. Returns the first error of find, if it could not read everything.
- */
-export async function walkFiles(
-  directory: string,
-  signal: AbortSignal,
-  visit: (path: string, stamp: string) => unknown,
-): Promise<string | undefined> {
-  const words = [".", "-ignore_readdir_race", "-xdev", "!", "-type", "s", "-printf", FORMAT];
-  const options = { cwd: directory, output: "duplex", signal } as const;
-  const { child, finished } = startProgram("find", words, options);
-  let rest = "";
-  child.stdout?.setEncoding("latin1").on("data", (text: string) => {
-    const records = (rest + text).split("\0");
-    rest = records.pop() ?? "";
-    for (const record of records) {
-      const end = record.indexOf("/");
-      // The path begins with "./", or is ".".
-      visit(record.slice(end + 3), record.slice(0, end));
-    }
-  });
-  const { code, stderr } = await finished;
-  return code === 0 ? undefined : stderr.split("\n", 1).join();
+export interface IndexEntry {
+  /** From 0 to the size of the index, a directory before its content. */
+  number: number;
+  path: string;
+  stamp: string;
 }
 
 export interface FileChanges {
@@ -89,35 +23,108 @@ export interface FileChanges {
   error: string | undefined;
 }
 
-export class FileIndex {
-  /** A large PVC has millions of files, so later scans only mark these entries. */
-  readonly entries = new Map<string, { stamp: string; lastScan: number }>();
-  private scans = 0;
+/** Records of the form STAMP/PATH. */
+interface Block {
+  bytes: Buffer;
+  ends: Uint32Array;
+}
 
-  private constructor(private readonly directory: string) {}
+function packRecords(records: readonly string[]): Block {
+  let end = 0;
+  const ends = Uint32Array.from(records, ({ length }) => (end += length));
+  return { bytes: Buffer.from(records.join(""), "latin1"), ends };
+}
+
+/** FNV-1a */
+function hashName(name: string): number {
+  let hash = 0x811c9dc5;
+  for (let at = 0; at < name.length; at++) hash = Math.imul(hash ^ name.charCodeAt(at), 0x1000193);
+  return hash >>> 1;
+}
+
+const deviceAndInode = (stamp = ""): string => stamp.split(":", 2).join();
+
+export class FileIndex {
+  /** Each entry has the first free slot from the hash of its name on. -1 is free. */
+  private readonly slots: Int32Array;
+  /** find lists a path twice if the app replaces it meanwhile. The first one counts. */
+  private readonly repeated = new Set<number>();
+
+  private constructor(
+    private readonly directory: string,
+    private readonly blocks: readonly Block[],
+    readonly size: number,
+  ) {
+    this.slots = new Int32Array(2 * size + 1).fill(-1);
+    for (const { number, path } of this.entries()) {
+      const slot = this.search(toResticName(path), (one) => one.path === path);
+      if (typeof slot === "number") this.slots[slot] = number;
+      else this.repeated.add(number);
+    }
+  }
 
   static async scan(directory: string, signal: AbortSignal): Promise<FileIndex> {
-    const index = new FileIndex(directory);
+    const blocks: Block[] = [];
+    const records: string[] = [];
     await walkFiles(directory, signal, (path, stamp) => {
-      index.entries.set(path, { stamp, lastScan: 0 });
+      records.push(`${stamp}/${path}`);
+      if (records.length === BLOCK_ENTRIES) blocks.push(packRecords(records.splice(0)));
     });
-    return index;
+    const size = blocks.length * BLOCK_ENTRIES + records.length;
+    return new FileIndex(directory, [...blocks, packRecords(records)], size);
+  }
+
+  at(number: number): IndexEntry {
+    const block = this.blocks[Math.floor(number / BLOCK_ENTRIES)];
+    const place = number % BLOCK_ENTRIES;
+    const start = place === 0 ? 0 : block?.ends[place - 1];
+    const record = block?.bytes.toString("latin1", start, block.ends[place]) ?? "";
+    const end = record.indexOf("/");
+    return { number, path: record.slice(end + 1), stamp: record.slice(0, end) };
+  }
+
+  /** `marks`: leaves out the entries whose number has one. */
+  *entries(marks?: Uint8Array): Generator<IndexEntry> {
+    for (let number = 0; number < this.size; number++) {
+      if (!marks?.[number] && !this.repeated.has(number)) yield this.at(number);
+    }
+  }
+
+  /** Returns the first entry that passes the test, or else the free slot for this name. */
+  private search(name: string, isIt: (entry: IndexEntry) => boolean): IndexEntry | number {
+    const { slots } = this;
+    for (let slot = hashName(name) % slots.length; ; slot = (slot + 1) % slots.length) {
+      const number = slots[slot] ?? -1;
+      if (number < 0) return slot;
+      const entry = this.at(number);
+      if (isIt(entry)) return entry;
+    }
+  }
+
+  find(path: string): IndexEntry | undefined {
+    const found = this.search(toResticName(path), (one) => one.path === path);
+    return typeof found === "number" ? undefined : found;
+  }
+
+  /** Marks the entries that restic calls so. Names that are not UTF-8 can look the same there. */
+  markResticName(name: string, marks: Uint8Array): void {
+    this.search(name, ({ number, path }) => {
+      if (toResticName(path) === name) marks[number] = 1;
+      return false;
+    });
   }
 
   /** Throws if the directory is another one now, as after its volume was unmounted. */
   async findChanges(signal: AbortSignal): Promise<FileChanges> {
-    const scan = ++this.scans;
+    const seen = new Uint8Array(this.size);
     const changed = new Map<string, string>();
     const error = await walkFiles(this.directory, signal, (path, stamp) => {
-      const known = this.entries.get(path);
-      if (known !== undefined) known.lastScan = scan;
+      const known = this.find(path);
+      if (known !== undefined) seen[known.number] = 1;
       if (!isSameStamp(known?.stamp, stamp)) changed.set(path, stamp);
     });
-    const removed = new Set<string>();
-    for (const [path, { lastScan }] of this.entries) {
-      if (lastScan !== scan) removed.add(path);
-    }
-    const top = this.entries.get("")?.stamp;
+    const removed = new Set(Array.from(this.entries(seen), ({ path }) => path));
+    const top = this.find("")?.stamp;
     const isSame = deviceAndInode(changed.get("") ?? top) === deviceAndInode(top);
     if (top === undefined || removed.has("") || !isSame) {
       throw new Error("its volume was removed or unmounted meanwhile");

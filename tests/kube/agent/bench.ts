@@ -6,7 +6,7 @@ import { delimiter, join } from "node:path";
 import { Restic } from "../../../clients/backups/restic";
 import { ensureRestic } from "../../../lab/kubernetes/backupPrograms";
 import { captureMoment } from "../../../provider/agent/moment/capture";
-import type { CaptureJob, ResticPass } from "../../../provider/agent/moment/capture";
+import type { CaptureJob, CaptureVolume, ResticPass } from "../../../provider/agent/moment/job";
 import { saveFiles } from "../../../provider/agent/pass";
 import { fillDirectory } from "../../../provider/agent/restore";
 import { createEmptyRepository } from "../emptyRepository";
@@ -29,7 +29,9 @@ export interface Script {
   afterPause?: string;
   aroundLivePass?: (pass: () => Promise<void>) => Promise<void>;
   excludes?: string[];
-  job?: Partial<CaptureJob>;
+  /** The app does the same in each repeat. Default: it is quiet then. */
+  isPersistent?: boolean;
+  job?: Partial<CaptureJob<CaptureVolume>>;
 }
 
 export function useAgentBench() {
@@ -63,34 +65,48 @@ export function useAgentBench() {
     const worker = { restic, node: "kw1", runDirectory: own, signal, status: jest.fn() };
 
     async function backUp({ excludes = [], ...script }: Script = {}) {
-      const attempt = { claim: { namespace: "shop", name: "db" }, tags: {}, parent: undefined };
+      const attempt = {
+        claim: { namespace: "shop", name: "db" },
+        tags: {},
+        excludes,
+        parent: undefined,
+        isReplaced: () => Promise.resolve(false),
+      };
       const passes: Partial<Record<string, ResticPass>> = {};
-      const place = join(disk, "view");
       let atPause: string | undefined;
-      const captured = await captureMoment({
+      let rounds = 0;
+      const db: CaptureVolume = {
         directory: volume,
-        place,
-        hasExcludes: excludes.length > 0,
+        place: join(disk, "view"),
+        excludes,
         signal,
+        requirePausable: () => Promise.resolve(),
         async save(request) {
           const run = async () => {
-            passes[request.kind] = await saveFiles(worker, { ...attempt, excludes }, request);
+            passes[request.kind] = await saveFiles(worker, attempt, request);
           };
-          await ((request.kind === "live" ? script.aroundLivePass?.(run) : undefined) ?? run());
-          const next = { live: script.beforePause, paused: script.whilePaused, moment: "" };
+          if (request.kind === "live") rounds += 1;
+          const acts = rounds === 1 || script.isPersistent ? script : {};
+          await ((request.kind === "live" ? acts.aroundLivePass?.(run) : undefined) ?? run());
+          const next = { live: acts.beforePause, paused: acts.whilePaused, moment: "" };
           sh(next[request.kind] ?? "", volume);
           return passes[request.kind] ?? Promise.reject(new Error("restic has not run"));
         },
-        async whilePaused(work) {
+      };
+      const results = await captureMoment({
+        volumes: [db],
+        signal,
+        async whilePaused(_, work) {
           atPause = describeFiles(volume);
           const result = await work(signal);
           sh(script.afterPause ?? "", volume);
           return result;
         },
-        withPlace: (work) => work().finally(() => sh("rm -rf view", disk)),
+        withPlaces: (_, work) => work().finally(() => sh("rm -rf view", disk)),
         ...script.job,
       });
-      return { captured, atPause, snapshot: passes[captured.kind]?.id ?? "" };
+      const { kind, fault, cause, snapshot = "" } = results.get(db) ?? {};
+      return { captured: { kind, fault, cause }, atPause, rounds, snapshot };
     }
 
     async function restore(

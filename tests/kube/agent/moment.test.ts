@@ -3,9 +3,11 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { NotOneMoment } from "../../../provider/agent/moment/capture";
-import type { CaptureJob } from "../../../provider/agent/moment/capture";
+import { NotOneMoment } from "../../../provider/agent/moment/job";
+import type { CaptureJob, CaptureVolume } from "../../../provider/agent/moment/job";
 import { describeFiles, sh, useAgentBench } from "./bench";
+
+type WhilePaused = CaptureJob<CaptureVolume>["whilePaused"];
 
 const makeBench = useAgentBench();
 
@@ -56,6 +58,21 @@ test.concurrent("a renamed directory is copied with its files", async () => {
   expect((await restore(snapshot)).files).toBe(atPause);
 });
 
+test.concurrent(
+  "names stay linked, however many there are, and whichever has changed",
+  async () => {
+    const long = "n".repeat(200);
+    const { backUp, restore } =
+      makeBench(`mkdir a old; for n in $(seq 400); do echo >a/${long}$n; done
+    echo 1 >quiet; ln quiet old/quiet; echo 2 >still; ln still also`);
+    const { captured, atPause, snapshot } = await backUp({
+      beforePause: "mkdir b; ln a/* b; mv old new",
+    });
+    expect(captured).toEqual({ kind: "moment" });
+    expect((await restore(snapshot)).files).toBe(atPause);
+  },
+);
+
 test.concurrent("the view needs no room for the quiet files", async () => {
   const { backUp, restore } = makeBench("head -c 12M /dev/zero >film; echo 1 >db", small("16M"));
   const { captured, atPause, snapshot } = await backUp({ beforePause: "echo 2 >db" });
@@ -73,7 +90,7 @@ test.concurrent("on XFS, it needs no room for the changed files either", async (
 
 test.concurrent("blocks that XFS allocates during the pause are no write", async () => {
   const { backUp, volume } = makeBench("touch db", XFS);
-  const whilePaused: CaptureJob["whilePaused"] = (work) => {
+  const whilePaused: WhilePaused = (_, work) => {
     sh("for n in $(seq 200); do echo | dd of=db bs=64K seek=$n conv=notrunc 2>&1; done", volume);
     return work(new AbortController().signal);
   };
@@ -118,17 +135,25 @@ for line in sys.stdin:
   });
 
   test.concurrent("a writer that is not paused makes the backup incomplete", async () => {
-    const { captured } = await makeFull().backUp({ beforePause, whilePaused: "echo 3 >>db" });
+    const script = { beforePause, whilePaused: "echo 3 >>db", isPersistent: true };
+    const { captured, rounds } = await makeFull().backUp(script);
+    expect(rounds).toBe(3);
     const cause = "./db has changed while its pods were paused";
     expect(captured).toEqual({ kind: "live", fault: "writer", cause });
   });
 
   test.concurrent("the limit of the pause is reported as a lack of room", async () => {
-    const whilePaused = async (work: (limit: AbortSignal) => Promise<unknown>) => {
-      await work(new AbortController().signal);
-      throw new NotOneMoment("pause", "too long");
+    const bench = makeFull();
+    const limit = new AbortController();
+    const until = bench.worker.restic.until.bind(bench.worker.restic);
+    const whilePaused: WhilePaused = (_, work) => {
+      jest.spyOn(bench.worker.restic, "until").mockImplementation((signal) => {
+        limit.abort(new NotOneMoment("pause", "too long"));
+        return until(signal);
+      });
+      return work(limit.signal);
     };
-    const { captured } = await makeFull().backUp({ beforePause, job: { whilePaused } });
+    const { captured } = await bench.backUp({ beforePause, job: { whilePaused } });
     expect(captured).toMatchObject({ kind: "live", fault: "room" });
   });
 });
@@ -141,11 +166,28 @@ test.concurrent("at the limit of the pause, the live snapshot is kept as incompl
   expect(sh("cat db", (await restore(snapshot)).directory)).toBe("1\n");
 });
 
+test.concurrent("a pod that starts during the pause costs only a repeat", async () => {
+  const { volume, backUp, restore } = makeBench("echo 1 >log");
+  const whilePaused: WhilePaused = (_, work) => {
+    const done = work(new AbortController().signal);
+    // The time of a file can lag by a tick of the clock.
+    sh(
+      "for n in 1 2 3; do touch ../tick; until [ job -nt ../tick ]; do touch job; done; done",
+      volume,
+    );
+    return done;
+  };
+  const script = { beforePause: "echo 2 >log", job: { whilePaused } };
+  const { captured, rounds, snapshot } = await backUp(script);
+  expect({ captured, rounds }).toEqual({ captured: { kind: "live" }, rounds: 2 });
+  expect((await restore(snapshot)).files).toBe(describeFiles(volume));
+});
+
 test.concurrent("a volume that is unmounted meanwhile does not pass for an empty one", async () => {
   const { backUp } = makeBench("echo 1 >db");
-  await expect(backUp({ beforePause: "cd ..; mv volume old; mkdir volume" })).rejects.toThrow(
-    "removed or unmounted",
-  );
+  const { captured } = await backUp({ beforePause: "cd ..; mv volume old; mkdir volume" });
+  const cause = "its volume was removed or unmounted meanwhile";
+  expect(captured).toEqual({ fault: "error", cause });
 });
 
 test.concurrent("a file system inside the volume is not left out in silence", async () => {
@@ -177,17 +219,27 @@ describe("with excluded files", () => {
     );
   });
 
-  test.concurrent("a hole that restic reads makes the backup incomplete", async () => {
-    const { backUp } = makeBench("mkdir logs; touch logs/.skip; echo 1 | tee db >logs/1");
-    const script = {
-      excludes: ["--exclude-if-present=.skip"],
-      beforePause: "rm logs/.skip; echo 2 >db",
+  test.concurrent("a file that is no longer excluded is in the backup", async () => {
+    const { volume, backUp, restore } = makeBench("mkdir d; touch d/.skip; echo 1 | tee db >d/1");
+    const script = { excludes: ["--exclude-if-present=.skip"], beforePause: "rm d/.skip" };
+    const { captured, snapshot } = await backUp(script);
+    expect(captured.fault).toBeUndefined();
+    expect((await restore(snapshot)).files).toBe(describeFiles(volume));
+  });
+
+  test.concurrent.each([
+    ["small", "1K", 1],
+    ["large", "17M", 2],
+  ])("a %s directory that is away while restic runs is in it", async (_, size, expected) => {
+    const { volume, backUp, restore } = makeBench(`mkdir export; truncate -s ${size} export/old`);
+    const aroundLivePass = async (pass: () => Promise<void>) => {
+      sh("rm -r export", volume);
+      await pass();
     };
-    expect((await backUp(script)).captured).toEqual({
-      kind: "live",
-      fault: "unreadable",
-      cause: "the live snapshot lacks ./logs/1",
-    });
+    const beforePause = "mkdir export; echo 2 | tee export/new >settings";
+    const { captured, rounds, snapshot } = await backUp({ excludes, aroundLivePass, beforePause });
+    expect({ fault: captured.fault, rounds }).toEqual({ rounds: expected });
+    expect((await restore(snapshot)).files).toBe(describeFiles(volume));
   });
 
   test.concurrent("a backup that has none of the files is incomplete", async () => {
