@@ -24,6 +24,7 @@ const LONGEST_IN_SOAK = [
   "vms/changes",
   "cli/copies",
   "pods/twoLosses",
+  "pods/wholeApp",
   "clusters/recover",
   "cli/workflows",
   "clusters/model",

@@ -130,15 +130,17 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .command("reattach")
     .description("give a released volume, or a directory on a worker, to its PVC or another")
     .argument("<name>", "NAMESPACE/PVC, the volume, or a directory pvc-ID", parseNonEmptyText)
+    .argument("[more...]", "further names; the PVCs of a namespace get their volumes together")
     .option(
       "--pvc <pvc>",
       "give it to this PVC (NAMESPACE/NAME), and not to the one that had it",
       parseClaim,
     )
     .option("-y, --yes", "do not ask before pods restart")
-    .action(async (name: string, flags: { yes?: boolean; pvc?: PvcName }) => {
+    .action(async (name: string, more: string[], flags: { yes?: boolean; pvc?: PvcName }) => {
       const { reattachCommand } = await import("../../operations/backups/volumes/command.js");
-      end(await reattachCommand(terminal, name, await withStack({ yes: false, ...flags })));
+      const names = [...new Set([name, ...more])];
+      end(await reattachCommand(terminal, names, await withStack({ yes: false, ...flags })));
     });
 }
 

@@ -9,8 +9,6 @@ import { pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import type { JsonMap } from "../../gitops/tree/json";
-import { reattachVolume } from "../../operations/backups/volumes/reattach";
-import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
 import { takeSnapshotOfApp } from "../../operations/ending/snapshot";
 import { removeLostMembers } from "../../provider/commands/recover";
 import {
@@ -22,6 +20,8 @@ import { node } from "../unit/provider/clusterStandIns";
 import { contextOf } from "../unit/provider/context";
 import { limits, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
+import { reattachOne } from "./reattach";
+import type { ReattachRequest } from "./reattach";
 import { refusingWebhook, webhookClient } from "./refusals";
 import { NODE, Storage, claimOf, podSpec, soon, statefulSetOf } from "./storage";
 
@@ -266,9 +266,8 @@ describe("a PVC that is being deleted", () => {
   }
 
   function reattach(claim: PvcName, more: Partial<ReattachRequest> = {}) {
-    const dialog = { confirm: () => Promise.resolve(), status: () => undefined };
-    const request = { name: pvcTitle(claim), ...dialog, ...more };
-    return reattachVolume(cluster.access, { ...limits(), deadline: Infinity }, request);
+    const request = { name: pvcTitle(claim), ...more };
+    return reattachOne(cluster.access, { ...limits(), deadline: Infinity }, request);
   }
 
   async function expectKept(claim: PvcName, volume: string): Promise<void> {

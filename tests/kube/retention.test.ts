@@ -19,8 +19,6 @@ import { HostPool } from "../../provider/lifecycle/pool";
 import type { Context } from "../../provider/lifecycle/resource";
 import { volumeRetentionResource } from "../../provider/resources/retention";
 import { eraseReleasedVolume, findErasableVolume } from "../../operations/erase/releasedVolume";
-import { adoptVolumeDirectory, reattachVolume } from "../../operations/backups/volumes/reattach";
-import type { ReattachRequest } from "../../operations/backups/volumes/reattach";
 import { readRetention } from "../../operations/stack/releasedVolumes";
 import { followRemedy } from "../remedies/follow";
 import type { Operator } from "../remedies/follow";
@@ -31,6 +29,8 @@ import { accidentsIn } from "./accidents";
 import { limits, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 import { commandsOf } from "./gitops/platform";
+import { reattachOne } from "./reattach";
+import type { ReattachRequest } from "./reattach";
 import { startRetainWatch } from "./retainWatch";
 import { NODE, Storage, claimOf, claimSpec, podSpec, soon, statefulSetOf } from "./storage";
 
@@ -76,8 +76,7 @@ function contextOf(retainVolumes = true, seconds = 150): Context {
 }
 
 function reattach(name: string, more: Partial<ReattachRequest> = {}, api?: KubeRequestSender) {
-  const request = { name, confirm: () => Promise.resolve(), status: () => undefined, ...more };
-  return reattachVolume(api ?? cluster.access, contextOf(), request);
+  return reattachOne(api ?? cluster.access, contextOf(), { name, ...more });
 }
 
 /** Fails after each new request that changes something, and notes it. */
@@ -531,8 +530,7 @@ test("without the key volumes stay, until the guide's command resets the bound o
 describe("a directory", () => {
   function adopt(claim: PvcName, volume: string, node: string, more = {}) {
     const adoption = { claim, volume, node, path: storage.directoryOf(volume) };
-    const dialog = { confirm: () => Promise.resolve(), status: () => undefined, ...more };
-    return adoptVolumeDirectory(cluster.access, contextOf(), adoption, dialog);
+    return reattachOne(cluster.access, contextOf(), { ...adoption, ...more });
   }
   beforeAll(() => storage.addNode("attic"));
 

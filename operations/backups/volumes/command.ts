@@ -1,4 +1,4 @@
-/** `pulumi-microvm reattach NAME`: gives a released volume or a directory to a claim. */
+/** `pulumi-microvm reattach NAME...`: gives released volumes or directories to claims. */
 import { parseUrn } from "../../../base/urn";
 import type { Pod } from "../../../clients/kube/objects";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
@@ -12,15 +12,15 @@ import { endCommand } from "../../ending/ending";
 import type { Ending } from "../../ending/ending";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
-import { CliError, EXIT } from "../../terminal/errors";
+import { CliError, EXIT, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { findAdoption } from "./adoption";
 import { observeVolumeContents } from "./contents";
-import { adoptVolumeDirectory, reattachVolume } from "./reattach";
-import type { AttachedVolume, ReattachRequest } from "./reattach";
+import { reattachVolumes } from "./reattach";
+import type { AttachedVolume, ReattachDialog } from "./reattach";
 
 export interface ReattachFlags extends StackFlags {
   /** Do not ask before pods are restarted. */
@@ -31,9 +31,12 @@ export interface ReattachFlags extends StackFlags {
 
 export function reattachCommand(
   terminal: Terminal,
-  name: string,
+  names: readonly string[],
   flags: ReattachFlags,
 ): Promise<ExitCode> {
+  if (flags.pvc !== undefined && names.length > 1) {
+    failUsage("a PVC has only one volume", "Pass one name with --pvc.");
+  }
   return withStackCluster(terminal, flags, async ({ context, state, hosts }) => {
     const site = { terminal, flags, state, hosts };
     const before = await takeBaseline(site);
@@ -50,20 +53,18 @@ export function reattachCommand(
     };
     const isDataGone = (volume: PersistentVolume): Promise<boolean> =>
       isVolumeDataGone(context, volume);
-    const request: ReattachRequest = {
-      name,
-      claim: flags.pvc,
+    const dialog: ReattachDialog = {
       confirm,
       isDataGone,
       observeContents: (volumes) => observeVolumeContents(context, volumes),
       status: context.status,
     };
-    const done = await withClusterApi(context, name, async (api) => {
-      const adoption = await findAdoption(context, name, flags.pvc);
-      const first = adoption
-        ? await adoptVolumeDirectory(api, context, adoption, request)
-        : await reattachVolume(api, context, request);
-      return [first, ...first.siblings];
+    const done = await withClusterApi(context, list(names), async (api) => {
+      const targets = names.map(
+        async (name) =>
+          (await findAdoption(context, name, flags.pvc)) ?? { name, claim: flags.pvc },
+      );
+      return reattachVolumes(api, context, await Promise.all(targets), dialog);
     });
     return endCommand(site, { ...describeResults(stack, done), before });
   });

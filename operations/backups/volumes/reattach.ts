@@ -1,5 +1,5 @@
 /**
- * Gives a released volume or a directory to a PVC: to the one that had it, or to any other.
+ * Gives released volumes or directories to PVCs: to those that had them, or to any others.
  *
  * Example: shop/data had the volume A and was deleted. Flux has made it again, with the empty
  * volume B, which a pod uses. After a question, shop/data is owed A, and clients/owed takes the
@@ -24,10 +24,11 @@ import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/v
 import { handOverOwedData, reserveVolume } from "../../../clients/owed/handOver";
 import { holdOwedClaims, listPodsHolding, mustReplaceClaim } from "../../../clients/owed/hold";
 import { forgetOwedData, getOwedData, listOwedData, oweData } from "../../../clients/owed/records";
-import type { OwedWork } from "../../../clients/owed/records";
+import type { OwedRecord, OwedWork } from "../../../clients/owed/records";
 import { repeatRounds } from "../../../clients/owed/rounds";
 import { readSavedClaim } from "../../../clients/owed/savedClaim";
 import { REPLACED_BY } from "../../../contract/claimBackups";
+import { dueVolume } from "../../../contract/owedData";
 import type { OwedData } from "../../../contract/owedData";
 import { pvsNamed, refuseVolumeWithoutNode, requireOnePv } from "../../stack/releasedVolumes";
 import { makeVolumeForDirectory, requireAdoption } from "./adoption";
@@ -50,9 +51,6 @@ export interface ReattachDialog {
   status: (text: string) => void;
   /** Absent: the data is known to be there. */
   isDataGone?: (volume: PersistentVolume) => Promise<boolean>;
-}
-
-export interface ReattachRequest extends VolumeWish, ReattachDialog {
   /** Called if a name means several volumes. */
   observeContents?: (volumes: readonly PersistentVolume[]) => Promise<VolumeContents>;
 }
@@ -67,58 +65,87 @@ export interface AttachedVolume {
   replaced: string[];
 }
 
-export interface ReattachResult extends AttachedVolume {
-  /** The other PVCs of its pods that were being deleted, and have their volumes again. */
-  siblings: AttachedVolume[];
-}
-
 /** A PVC, and the volume that it is to get. */
 interface Pairing {
   claim: PvcName;
   volume: string;
 }
 
-export async function reattachVolume(
+interface Attachment extends Pairing, OwedData {}
+
+/** What the user has named: a volume, or a directory that has none, or has one on another node. */
+export type ReattachTarget = VolumeWish | Adoption;
+
+/**
+ * The PVCs of one namespace get their volumes together. Returns one result for each target, and
+ * then those of the other PVCs of their pods that were being deleted.
+ */
+export async function reattachVolumes(
   api: KubeRequestSender,
   limits: Limits,
-  request: ReattachRequest,
-): Promise<ReattachResult> {
+  targets: readonly ReattachTarget[],
+  dialog: ReattachDialog,
+): Promise<AttachedVolume[]> {
   const objects = new KubeRestClient(api, limits);
-  const volume = await findVolumeToAttach(objects, request);
-  const { name } = volume.metadata;
-  const pairing = { claim: request.claim ?? volume.spec.claimRef, volume: name };
-  const claim = await getPvc(objects, pairing.claim);
-  if (claim?.metadata.uid !== volume.spec.claimRef.uid) {
-    refuseUnfitVolume({ volume, claim }, pairing.claim, await listOwedData(objects));
-    if (isVolumeReleased(volume) && (await request.isDataGone?.(volume))) {
-      throw new ProviderError("input", `no worker has the data of the volume ${name}`, REJOIN);
-    }
-    if (!isPvReserved(volume) || claim) await refuseVolumeWithoutNode(objects, volume, REJOIN);
+  const work = { objects, call: { ...limits, status: dialog.status } };
+  const planned: Attachment[] = [];
+  for (const target of targets) planned.push(await planAttachment(objects, target, dialog));
+  const listed: string[] = [];
+  const open: Attachment[] = [];
+  for (const one of planned) {
+    const claim = await getPvc(objects, one.claim);
+    const isReplaced = claim !== undefined && mustReplaceClaim(claim, dueVolume(one));
+    if (isReplaced) listed.push(...(await ask(objects, claim, one, { ...dialog, listed })));
+    const lacksIt = claim ? isReplaced || claim.status.phase !== "Bound" : one.saved !== undefined;
+    if (lacksIt || (await getOwedData(objects, one.claim))) open.push(one);
   }
-  const owed = { source: { kind: "volume", volume: name }, saved: readSavedClaim(volume) } as const;
-  const isOwn = pvcTitle(volume.spec.claimRef) === pvcTitle(pairing.claim);
-  const work = { objects, call: { ...limits, status: request.status } };
-  return attach(work, pairing, isOwn ? owed : { source: owed.source }, request);
+  const ended = await handOver(work, open, listed);
+  const reserved: Pairing[] = [];
+  for (const one of planned) {
+    if ((await getPvc(objects, one.claim)) !== undefined) continue;
+    await reserveForNextClaim(work, one);
+    reserved.push(one);
+  }
+  const all = await listPersistentVolumes(objects);
+  const siblings = ended.filter(({ volume }) => !planned.some((one) => one.volume === volume));
+  return Promise.all(
+    [...planned, ...siblings].map(async (one) => ({
+      ...(await describeAttached(all, one, dialog)),
+      isBound: !reserved.includes(one),
+    })),
+  );
 }
 
-/** The same for a directory that the cluster has no volume for, or one on another node. */
-export async function adoptVolumeDirectory(
-  api: KubeRequestSender,
-  limits: Limits,
-  { claim, volume, node, path }: Adoption,
+/** Throws if the PVC cannot get it. */
+async function planAttachment(
+  objects: KubeRestClient,
+  target: ReattachTarget,
   dialog: ReattachDialog,
-): Promise<ReattachResult> {
-  const objects = new KubeRestClient(api, limits);
-  const hasVolume = await requireAdoption(objects, { claim, volume, node, path });
-  if (hasVolume) return reattachVolume(api, limits, { ...dialog, name: volume, claim });
-  const work = { objects, call: { ...limits, status: dialog.status } };
-  const source = { kind: "directory", volume, node, path } as const;
-  return attach(work, { claim, volume }, { source }, dialog);
+): Promise<Attachment> {
+  if ("path" in target && !(await requireAdoption(objects, target))) {
+    const { claim, volume, node, path } = target;
+    return { claim, volume, source: { kind: "directory", volume, node, path } };
+  }
+  const wish = "path" in target ? { name: target.volume, claim: target.claim } : target;
+  const found = await findVolumeToAttach(objects, { ...dialog, ...wish });
+  const { name: volume } = found.metadata;
+  const { claimRef } = found.spec;
+  const name = wish.claim ?? claimRef;
+  const claim = await getPvc(objects, name);
+  if (claim?.metadata.uid !== claimRef.uid) {
+    refuseUnfitVolume({ volume: found, claim }, name, await listOwedData(objects));
+    if (isVolumeReleased(found) && (await dialog.isDataGone?.(found))) {
+      throw new ProviderError("input", `no worker has the data of the volume ${volume}`, REJOIN);
+    }
+    if (!isPvReserved(found) || claim) await refuseVolumeWithoutNode(objects, found, REJOIN);
+  }
+  const saved = pvcTitle(claimRef) === pvcTitle(name) ? readSavedClaim(found) : undefined;
+  return { claim: name, volume, source: { kind: "volume", volume }, saved };
 }
 
 async function findVolumeToAttach(
   objects: KubeRestClient,
-  request: ReattachRequest,
+  request: VolumeWish & ReattachDialog,
 ): Promise<PersistentVolume> {
   const [all, deletedClaims, owed] = await Promise.all([
     listPersistentVolumes(objects),
@@ -136,49 +163,23 @@ async function findVolumeToAttach(
   return chosen;
 }
 
-async function attach(
-  work: OwedWork,
-  pairing: Pairing,
-  owed: Pick<OwedData, "source" | "saved">,
-  dialog: ReattachDialog,
-): Promise<ReattachResult> {
-  const { objects } = work;
-  const { claim: name } = pairing;
-  const claim = await getPvc(objects, name);
-  const due = owed.source.kind === "volume" ? pairing.volume : undefined;
-  const pods = claim && mustReplaceClaim(claim, due) ? await ask(work, claim, pairing, dialog) : [];
-  const needsHandOver =
-    (await getOwedData(objects, name)) !== undefined ||
-    (claim === undefined ? owed.saved !== undefined : !hasVolume(claim, due));
-  const ended = needsHandOver ? await handOver(work, { ...owed, claim: name }, pods) : [];
-  const isBound = (await getPvc(objects, name)) !== undefined;
-  if (!isBound) await reserveForNextClaim(work, pairing);
-  const all = await listPersistentVolumes(objects);
-  const siblings = ended.filter(({ claim }) => pvcTitle(claim) !== pvcTitle(name));
-  return {
-    ...(await describeAttached(all, pairing, dialog)),
-    isBound,
-    siblings: await Promise.all(siblings.map((one) => describeAttached(all, one, dialog))),
-  };
-}
-
-const hasVolume = (claim: KubePvc, volume: string | undefined): boolean =>
-  claim.status.phase === "Bound" && !mustReplaceClaim(claim, volume);
-
-/** Returns the pods whose end the user has agreed to. Throws if anything has changed meanwhile. */
+/**
+ * Returns the UIDs of the pods whose end the user has agreed to. Throws if anything has changed
+ * meanwhile. `listed`: those of earlier questions.
+ */
 async function ask(
-  { objects }: OwedWork,
+  objects: KubeRestClient,
   { metadata, spec }: KubePvc,
   { volume }: Pairing,
-  { confirm }: ReattachDialog,
-): Promise<Pod[]> {
+  { confirm, listed }: ReattachDialog & { listed: readonly string[] },
+): Promise<string[]> {
   const title = pvcTitle(metadata);
   const listPods = async (): Promise<Pod[]> =>
     (await listPodsHolding(objects, [metadata])).filter((pod) => !isHolderPod(pod));
   const readOwner = async (): Promise<string> =>
     JSON.stringify((await getPersistentVolume(objects, volume))?.spec.claimRef);
   const [pods, owner] = await Promise.all([listPods(), readOwner()]);
-  if (pods.length === 0) return [];
+  if (pods.every(({ uid }) => listed.includes(uid))) return [];
   // This comes before the question, because a pod can end at any time.
   await retainHeldVolumes(objects, pods);
   await confirm(title, pods, spec.volumeName === volume && Boolean(metadata.deletionTimestamp));
@@ -188,24 +189,30 @@ async function ask(
   const uid = (await getPvc(objects, metadata))?.metadata.uid;
   if (uid !== metadata.uid && !metadata.deletionTimestamp) throw changed(`the PVC ${title}`);
   const other = (await listPods()).find(({ uid }) => !pods.some((one) => one.uid === uid));
-  if (other === undefined) return pods;
+  if (other === undefined) return pods.map((pod) => pod.uid);
   throw new UnconfirmedLoss(`the pod ${other.name} uses the PVC ${title}, but was not listed`);
 }
 
-/** Also ends the wait of each other PVC of the namespace that is owed an existing volume. */
-async function handOver(work: OwedWork, owed: OwedData, pods: readonly Pod[]): Promise<Pairing[]> {
-  await oweData(work, [owed]);
-  const listed = pods.map(({ uid }) => uid);
-  const ready = [];
-  for (const record of await holdOwedClaims(work, owed.claim.namespace, listed)) {
-    const { claim, source } = record;
-    if (source.kind === "volume") ready.push(record);
-    if (source.kind !== "directory" || claim.name !== owed.claim.name) continue;
-    ready.push(await makeVolumeForDirectory(work, record, source));
+/** Also ends the wait of each other PVC of these namespaces that is owed an existing volume. */
+async function handOver(
+  work: OwedWork,
+  open: readonly Attachment[],
+  listed: readonly string[],
+): Promise<Pairing[]> {
+  await oweData(work, open);
+  const ended: OwedData[] = [];
+  for (const namespace of new Set(open.map(({ claim }) => claim.namespace))) {
+    const ready: OwedRecord[] = [];
+    for (const record of await holdOwedClaims(work, namespace, listed)) {
+      const { source } = record;
+      if (source.kind === "volume") ready.push(record);
+      if (source.kind === "directory" && open.some(({ volume }) => volume === source.volume)) {
+        ready.push(await makeVolumeForDirectory(work, record, source));
+      }
+    }
+    ended.push(...(await handOverOwedData(work, ready)));
   }
-  return (await handOverOwedData(work, ready)).flatMap(({ claim, source }) =>
-    "volume" in source ? { claim, volume: source.volume } : [],
-  );
+  return ended.map((one) => ({ claim: one.claim, volume: dueVolume(one) ?? "" }));
 }
 
 /** Nothing has to be at hand when that PVC comes, so its wait ends too. */

@@ -118,11 +118,13 @@ async function checkData({ context, call, observed, nodes }: Leaves): Promise<vo
     const own = stranded.filter((one) => fitsNodeLabels(one, leaver.node.labels));
     const bound = own.filter(hasBoundClaim);
     await refuseLeaveWithData(context, call, leaver, bound);
+    const released = own.filter(
+      (one) => !hasBoundClaim(one) && FORMER_RECLAIM_LABEL in one.metadata.labels,
+    );
     const data = {
       claims: bound.map(({ spec }) => podName(spec.claimRef)),
-      former: own
-        .filter((one) => !hasBoundClaim(one) && FORMER_RECLAIM_LABEL in one.metadata.labels)
-        .map(({ spec }) => podName(spec.claimRef)),
+      former: [...new Set(released.map(({ spec }) => podName(spec.claimRef)))],
+      released: released.map(({ metadata }) => metadata.name),
       osds: leaver.pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd").map(podName),
     };
     const describe = pool.closed(leaver.host) === "forgotten" ? describeLoss : describeLeave;
@@ -146,8 +148,8 @@ async function checkDataWithoutNode(
   await refuseLeaveWithData(context, call, leaver, own);
 }
 
-/** What only one node has: bound claims, released volumes by their former claims, and OSDs. */
-type NodeData = Record<"claims" | "former" | "osds", string[]>;
+/** What only one node has: bound claims, released volumes with their former claims, and OSDs. */
+type NodeData = Record<"claims" | "former" | "released" | "osds", string[]>;
 
 /** One warning for a node on a forgotten hypervisor, from which nothing can be copied. */
 function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
@@ -163,12 +165,12 @@ function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData)
   ];
 }
 
-function describeLeave({ name }: Named, { claims, former, osds }: NodeData): string[] {
+function describeLeave({ name }: Named, { claims, former, released, osds }: NodeData): string[] {
   const texts: string[] = [];
   if (former.length > 0) {
     texts.push(
       `${name} leaves with the released volumes of the former PVCs ${list(former)}\n` +
-        `  If you do not need them, erase them first: ${ownCommand(`purge ${former.join(" ")}`)}`,
+        `  If you do not need them, erase them first: ${ownCommand(`purge ${released.join(" ")}`)}`,
     );
   }
   if (claims.length > 0) {

@@ -5,6 +5,7 @@ import { podsApiPath } from "../../../clients/kube/podPaths";
 import { getPersistentVolume, getPvc, listVolumeClaims } from "../../../clients/kube/volumes";
 import { oweData } from "../../../clients/owed/records";
 import type { BackupAgents } from "../../../observation/backupAgent";
+import { reattachVolumes } from "../../../operations/backups/volumes/reattach";
 import { findErasableVolume } from "../../../operations/erase/releasedVolume";
 import { limits } from "../cluster";
 import { NODE, claimSpec, soon } from "../storage";
@@ -90,7 +91,7 @@ export function testWholeApps() {
     expect(await space.findings()).toBe("");
   });
 
-  test.concurrent("a time chooses the run, and one PVC's plan names the other", async () => {
+  test.concurrent("a time chooses the run, and one reattach undoes it", async () => {
     const { space } = await createApp("by-time");
     const [id = ""] = snapshotIds(await space.run("pvc list by-time/db"));
     const plan = await space.run(`pvc restore by-time/db --snapshot ${id}`, 2);
@@ -98,6 +99,13 @@ export function testWholeApps() {
     expect(await space.run("pvc restore -y by-time --to 2020-01-01", 1)).toContain("no run at or");
     await space.run(["pvc", "restore", "-y", "by-time", "--to", new Date().toISOString()]);
     expect(await readBoth(space)).toEqual(["tuesday", "tuesday"]);
+
+    await space.awaitAppOn(NODE);
+    const dialog = { confirm: jest.fn(), status: () => undefined };
+    const both = CLAIMS.map((name) => ({ name: `by-time/${name}` }));
+    await reattachVolumes(cluster.api, limits(), both, dialog);
+    expect(dialog.confirm).toHaveBeenCalledTimes(1);
+    expect(await readBoth(space)).toEqual(["today", "today"]);
   });
 
   test.concurrent("after the loss of one PVC, both get the last run", async () => {

@@ -3,8 +3,8 @@ import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { getPersistentVolume } from "../../../clients/kube/volumes";
-import { reattachVolume } from "../../../operations/backups/volumes/reattach";
 import { limits } from "../cluster";
+import { reattachOne } from "../reattach";
 import { NODE } from "../storage";
 import { TAINTED, cluster } from "./harness";
 import { beforeSend } from "./localGuest";
@@ -76,10 +76,7 @@ export function testMoves() {
 
     const isRepeated = way === "repeated";
     if (isRepeated) await space.run(moveLine(space));
-    else {
-      const dialog = { confirm: () => Promise.resolve(), status: () => undefined };
-      await reattachVolume(cluster.api, limits(), { name: `${space.name}/data`, ...dialog });
-    }
+    else await reattachOne(cluster.api, limits(), { name: `${space.name}/data` });
     await space.awaitAppOn(isRepeated ? TAINTED.node : NODE);
     expect(await space.read("data")).toEqual(FILES);
   });

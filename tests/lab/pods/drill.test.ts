@@ -27,6 +27,7 @@ import {
   prepareStack,
   program,
   resultOf,
+  startCli,
   until,
 } from "../lab";
 import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
@@ -35,6 +36,7 @@ import { countTraffic } from "../traffic";
 import { withRestic } from "./bucket";
 import { SQLITE, checkLastBackup, checkRunning, countTransfers } from "./ledgers";
 import { expectPodRunsLoadedImage } from "./loadedImage";
+import { countVolumes, expectWaiting, killWhen } from "./owed";
 import {
   EVERY_MINUTE,
   FIND_AGENT,
@@ -326,24 +328,25 @@ soakTest("the plans are those of the manual", async () => {
   }
 });
 
-soakTest("a claim gets the data of a chosen backup, and reattach undoes that", async () => {
+soakTest("a namespace gets the data of a chosen run, and reattach undoes that", async () => {
   const readNotes = () => until("the app", 120, () => inApp("notes", "cat /data/text"));
-  const snapshots = await resultOf("pvc", "list", "shop/notes");
-  const [id = ""] = /\b[\da-f]{8}\b/.exec(snapshots) ?? [];
-  const restore = ["pvc", "restore", "shop/notes", "--snapshot", id];
+  const runs = await resultOf("pvc", "list", "shop");
+  const [id = ""] = /\b[\da-f]{8}\b/.exec(runs) ?? [];
+  const restore = ["pvc", "restore", "shop", "--to", id];
   const { text: plan } = await untilQuestion(...restore);
   const restored = await resultOf(...restore, "--yes");
   expect(await readNotes()).toBe("saved");
 
   const { stdout: status } = await program("status");
   const [released = ""] = /^Volumes of deleted PVCs:[^]*?\n\n/m.exec(status) ?? [];
-  const reattached = await resultOf("reattach", "shop/notes", "--yes");
+  const claims = ["shop/data", "shop/data-archive", "shop/notes"];
+  const reattached = await resultOf("reattach", ...claims, "--yes");
   expect(await readNotes()).toBe("newer");
-  await ok(program("purge", "shop/notes", "--confirm", "shop/notes"));
+  await ok(program("purge", ...claims, ...claims.flatMap((one) => ["--confirm", one])));
 
-  expect(snapshots).toMatch(/1 file, 6 bytes +complete/);
+  expect(await resultOf("pvc", "list", "shop/notes")).toMatch(/1 file, 6 bytes +complete/);
   expect(await resultOf("pvc", "files", "shop/notes")).toMatch(/ 6 +text/);
-  expectScreen("docs/backups.md", "restore-plan", plan.slice(plan.indexOf("shop/notes gets")));
+  expectScreen("docs/backups.md", "restore-plan", plan.slice(plan.indexOf("The PVCs of shop")));
   expectScreen("docs/backups.md", "restore-result", restored);
   expectScreen("docs/recovery.md", "released", released);
   expect(reattached).toContain("Kept as released: pvc-");
@@ -465,4 +468,27 @@ soakTest("an app with backups leaves without a finding, and its backups stay", a
   await kubectl("kc1", "wait namespace/bank --for=delete --timeout=2m");
   expect(await resultOf("pvc", "check")).toContain("Your URL was called");
   expect(await resultOf("pvc", "list")).toContain("bank/ledger: ");
+});
+
+// pods/wholeApp has the long form, with PostgreSQL.
+test("the shop waits through a killed rollback, and is whole after a rename", async () => {
+  const orders = await callApp(SHOP);
+  const files = await describeFiles();
+  await ok(program("pvc", "backup", "shop"));
+  await callApp(`${SHOP}/add/mistake`);
+  const running = startCli("pvc", "restore", "shop", "--to", new Date().toISOString(), "--yes");
+  await killWhen(running, running.printed(/restoring shop\/data-archive/));
+  expect(await kubectl("kc1", "-n shop get pods -l app=shop -o jsonpath={..phase}")).toBe(
+    "Pending",
+  );
+  await resultOf(...(await expectWaiting("shop")), "--yes");
+  expect([await callApp(SHOP), await describeFiles()]).toEqual([orders, files]);
+
+  const volumes = await countVolumes("shop");
+  const word = "annotations: { pulumi-microvm/renamed-from: data-archive }";
+  site.edit("apps/shop.yaml", "{ name: data-archive,", `{ name: archive, ${word},`);
+  site.edit("apps/shop.yaml", "claimName: data-archive", "claimName: archive");
+  await up();
+  expect([await callApp(SHOP), await describeFiles()]).toEqual([orders, files]);
+  expect(await countVolumes("shop")).toBe(volumes);
 });

@@ -136,7 +136,7 @@ test("claims whose volumes no other node has keep it, also if it is dead", async
     Object.assign(cluster, { config: { ...config, ...exception } });
     expect((await check()).split("\n")).toEqual([
       "w1 leaves with the released volumes of the former PVCs gitea/kept",
-      expect.stringContaining("purge gitea/kept"),
+      expect.stringMatching(/purge kept$/),
       "w1 leaves with the local volumes of the PVCs gitea/data",
     ]);
   }

@@ -1,0 +1,18 @@
+/** `reattach` of one name, without its command line. */
+import type { Limits } from "../../base/wait";
+import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { reattachVolumes } from "../../operations/backups/volumes/reattach";
+import type { ReattachDialog, ReattachTarget } from "../../operations/backups/volumes/reattach";
+
+export type ReattachRequest = ReattachTarget & Partial<ReattachDialog>;
+
+/** By default, the user agrees. */
+export async function reattachOne(
+  api: KubeRequestSender,
+  limits: Limits,
+  request: ReattachRequest,
+) {
+  const dialog = { confirm: () => Promise.resolve(), status: () => undefined, ...request };
+  const [first, ...siblings] = await reattachVolumes(api, limits, [request], dialog);
+  return { ...first, siblings };
+}
