@@ -4,7 +4,7 @@ import { measureGuestDirectory } from "../../../clients/apps/directoryCopy";
 import { localVolumeNode } from "../../../clients/apps/localData";
 import { chooseClaimSnapshot } from "../../../clients/backups/history";
 import { needsNoBackup } from "../../../clients/backups/installation";
-import { chooseBackupRun, describeBackupRuns, listBackupRuns } from "../../../clients/backups/runs";
+import { chooseBackupRun, describeBackupRuns } from "../../../clients/backups/runs";
 import type { BackupRun } from "../../../clients/backups/runs";
 import { listPersistentVolumes, listVolumeClaims, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
@@ -18,8 +18,8 @@ import {
   chooseBackupError,
   findBackupById,
   findLastBackup,
-  listBucketBackups,
   readClaimHistory,
+  readNamespaceRuns,
 } from "./bucket";
 import type { ChosenBackup } from "./bucket";
 import { planNamespaceChange } from "./change";
@@ -132,11 +132,7 @@ async function chooseForNamespace(
   known: readonly KnownClaim[],
 ): Promise<Choice> {
   if (wanted === undefined && known.some(({ owed }) => owed)) return { restores: [] };
-  const all = listBackupRuns(await listBucketBackups(work), namespace);
-  if (all.length === 0) {
-    const remedy = `To see all PVCs with backups, also deleted ones: ${ownCommand("pvc list")}`;
-    throw new ProviderError("input", `the bucket has no backup of ${namespace}`, remedy);
-  }
+  const all = await readNamespaceRuns(work, namespace);
   const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
   if ("doubt" in choice) {
     throw new ProviderError(

@@ -22,7 +22,7 @@ const directory = z.object({ path: z.string() }).optional();
 
 /** It has or had a claim. */
 const pinnedVolume = z.object({
-  metadata: z.object({ labels: z.record(z.string(), z.string()) }),
+  metadata: z.object({ name: z.string(), labels: z.record(z.string(), z.string()) }),
   spec: z.object({
     claimRef: z.object({ namespace: z.string(), name: z.string() }),
     nodeAffinity,
