@@ -134,13 +134,7 @@ async function chooseForNamespace(
   if (wanted === undefined && known.some(({ owed }) => owed)) return { restores: [] };
   const all = await readNamespaceRuns(work, namespace);
   const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
-  if ("doubt" in choice) {
-    throw new ProviderError(
-      "input",
-      [`choose the backup of ${namespace}: ${choice.doubt}`, ...describeBackupRuns(all)].join("\n"),
-      `Run: ${ownCommand(`pvc restore ${namespace} --to ID`)}`,
-    );
-  }
+  if ("doubt" in choice) throw chooseRunError(namespace, all, choice.doubt);
   const { backups } = choice.run;
   const present = known.filter(({ name }) => backups.has(name.name));
   if (present.length === 0) throw missingClaimError(`${namespace}/${[...backups.keys()].join()}`);
@@ -154,6 +148,13 @@ async function chooseForNamespace(
     deleted: [...backups.keys()].filter((one) => !known.some(({ name }) => name.name === one)),
   };
 }
+
+const chooseRunError = (namespace: string, runs: BackupRun[], doubt: string): ProviderError =>
+  new ProviderError(
+    "input",
+    [`choose the backup of ${namespace}: ${doubt}`, ...describeBackupRuns(runs)].join("\n"),
+    `Run: ${ownCommand(`pvc restore ${namespace} --to ID`)}`,
+  );
 
 /** The last complete run that has the backup which each lost PVC would get by itself. */
 async function findRunBeforeLoss(
@@ -198,7 +199,13 @@ async function chooseForClaims(
     const backup = named ?? (await findBackupBeforeLoss(work, name, isDataGone));
     choice.restores.push({ ...backup, claim: name });
   }
-  return choice;
+  if (new Set(choice.restores.map(({ snapshot }) => snapshot.receipt?.run)).size < 2) return choice;
+  const runs = await readNamespaceRuns(work, request.namespace);
+  throw chooseRunError(
+    request.namespace,
+    runs,
+    "the last backups of these PVCs are of several runs",
+  );
 }
 
 /** Undefined if the request names neither a backup nor another PVC. */

@@ -115,6 +115,17 @@ export function testWholeApps() {
     expect(await readBoth(space)).toEqual(["tuesday", "tuesday"]);
   });
 
+  test.concurrent("two lost PVCs do not get the backups of two runs", async () => {
+    const { space } = await createApp("two-runs");
+    const exclude = (value: string) =>
+      cluster.storage.sh(`kubectl -n two-runs annotate --overwrite pvc db k8up.io/backup=${value}`);
+    await exclude("false");
+    await space.backUp();
+    await exclude("true");
+    for (const claim of CLAIMS) await space.lose(claim);
+    expect(await space.restore("db two-runs/uploads", 1)).toContain("are of several runs");
+  });
+
   test.concurrent("a killed restore is a fault until the owner gives it up", async () => {
     const { space, monday } = await createApp("given-up");
     const db = await space.volumeOf("db");

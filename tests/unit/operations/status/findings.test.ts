@@ -158,6 +158,14 @@ const HARMS: Record<string, Harm> = {
     needsNone: [...IN_API, "claims unread"],
     add: ({ apps }) => set(knownRows(apps?.claims)[0], { data: "gone" }),
   },
+  "data owed": {
+    says: /pods of wiki wait for their data:\s+wiki\/db for the backup 5f1c2b0a/,
+    needsNone: IN_API,
+    add: ({ apps }) => {
+      const source = { kind: "backup", snapshot: "5f1c2b0a77" };
+      set(apps, { owed: asRead([{ claim: { namespace: "wiki", name: "db" }, source }]) });
+    },
+  },
   "backup failed": foundByJudge(
     { kind: "attempt", claim: "shop/db", result: "failed" },
     /shop\/db has failed/,

@@ -120,7 +120,11 @@ test("claims whose volumes no other node has keep it, also if it is dead", async
     const nodeSelectorTerms = [{ matchExpressions: [{ key, operator: "In", values: [value] }] }];
     const claimRef = { namespace: "gitea", name };
     const spec = { claimRef, nodeAffinity: { required: { nodeSelectorTerms } } };
-    api.set(`/api/v1/persistentvolumes/${name}`, { metadata: { name, labels }, spec, status: { phase } });
+    api.set(`/api/v1/persistentvolumes/${name}`, {
+      metadata: { name, labels },
+      spec,
+      status: { phase },
+    });
   };
   volume("data", "host", "w1");
   volume("released", "host", "w1", "Released");
