@@ -23,6 +23,7 @@ import { withWorkerLock } from "./lock";
 import { captureMoment } from "./moment/capture";
 import type { Captured, CaptureVolume } from "./moment/job";
 import { whileFrozen } from "./moment/pause";
+import { nameSquashedRoot } from "./mounted";
 import { readExcludeOptions } from "./options";
 import { VolumeReplaced, saveFiles, saveReceipt } from "./pass";
 import type { AttemptSettings } from "./pass";
@@ -160,7 +161,9 @@ async function captureParts(worker: Worker, parts: readonly Part[]): Promise<voi
       whilePaused: (busy, work) => whilePartsPaused(worker, busy, work),
       withPlaces: withViewPlaces,
     });
-    for (const [{ part }, captured] of results) part.captured = captured;
+    for (const [{ part, directory }, { cause, ...captured }] of results) {
+      part.captured = { ...captured, ...(cause && { cause: nameSquashedRoot(directory, cause) }) };
+    }
   } finally {
     // The timer deletes a holder that is left.
     await Promise.allSettled(volumes.map(({ close }) => close()));

@@ -2,6 +2,7 @@
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
+import { CHECK_RESULT_API } from "../../../clients/backups/check";
 import { readSnapshotTags } from "../../../clients/backups/receipts";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import { MOVED_FROM } from "../../../contract/claimBackups";
@@ -101,6 +102,24 @@ test.concurrent("a namespace has one run on all workers, and one moment on each"
   ]);
   expect(c?.["attempt"]).not.toBe(a?.["attempt"]);
   expect(d?.["run"]).not.toBe(a?.["run"]);
+});
+
+test.concurrent("after known damage, a backup is complete only if it can be read", async () => {
+  const site = makeSite({ "shop/a": "kw1", "shop/b": "kw1" });
+  site.run("head -c 200000 /dev/urandom >a/picture; echo b >b/n");
+  await site.backUp();
+  sh("rm -f $(find repository/data -type f -size +150k)", site.own);
+  const faults = [{ kind: "damaged", repository: "claims", cause: "a pack does not exist" }];
+  const result = { time: RUN.time, faults, isUrlCalled: false, isCallConfirmed: false };
+  site.api.set(CHECK_RESULT_API, { data: { result: JSON.stringify({ ...result, nextShare: 1 }) } });
+  const complete = { result: "complete" };
+  expect(await site.backUp()).toMatchObject([{ result: "incomplete", fault: "damaged" }, complete]);
+
+  // The repair of the manual.
+  await site.worker.restic.require(["repair", "index"]);
+  await site.backUp();
+  expect(await site.backUp()).toMatchObject([complete, complete]);
+  expect(await site.readBackup("a")).toBe("0");
 });
 
 test.concurrent("a PVC that changes only while a later one is read has that moment", async () => {
