@@ -41,7 +41,8 @@ const [product, scratch, directory] = process.argv.slice(1);
 const { Restic } = require(product + "/bin/clients/backups/restic");
 const { fillDirectory } = require(product + "/bin/provider/agent/restore");
 const { signal } = new AbortController();
-const access = { repository: process.env.RESTIC_REPOSITORY, credentials: ${JSON.stringify(CREDENTIALS)} };
+const credentials = ${JSON.stringify(CREDENTIALS)};
+const access = { repository: process.env.RESTIC_REPOSITORY, credentials };
 const restic = new Restic(access, { scratch, signal });
 fillDirectory({ restic, node: "kw1", runDirectory: scratch, signal, status() {} },
   { snapshot: "latest", source: "db", title: "shop/db", directory, isShared: true,

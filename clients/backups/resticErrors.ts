@@ -30,7 +30,7 @@ export const NO_REPOSITORY_CAUSE = "the bucket no longer has this repository, or
 
 const LOCKED = /repository is already locked/;
 const REJECTED =
-  /signature we calculated|signature validation failed|access key id|access denied|HTTP response \(40[13]\)/i;
+  /signature (we calculated|validation failed)|access (key id|denied)|HTTP response \(40[13]\)/i;
 
 /** Whether the bucket's server has answered, and has refused the keys. */
 export const isBucketRejection = (cause: string): boolean => REJECTED.test(cause);

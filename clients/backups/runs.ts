@@ -48,7 +48,7 @@ export const snapshotMoment = ({ time, receipt }: ClaimSnapshot): number =>
 
 const isComplete = (snapshot: ClaimSnapshot): boolean => !isSnapshotIncomplete(snapshot);
 
-/** The oldest first. `claims`: those of the whole bucket, because a PVC can change its namespace. */
+/** The oldest first. `claims`: those of the whole bucket, as a PVC can change its namespace. */
 export function listBackupRuns(claims: readonly BackedUpClaim[], namespace: string): BackupRun[] {
   const own = claims.filter(
     ({ name, renamedTo }) => name.namespace === namespace && renamedTo?.namespace !== namespace,
@@ -101,7 +101,7 @@ function groupRecordedRuns(
   });
 }
 
-/** The last attempt in which all PVCs of a worker are complete, or else the one that lacks least. */
+/** The last attempt in which all PVCs of a worker are complete, or else the most complete one. */
 function chooseAttempt(ofWorker: readonly ClaimSnapshot[]): ClaimSnapshot[] {
   const countComplete = (attempt: ClaimSnapshot[]): number => attempt.filter(isComplete).length;
   const attempts = groupBy(ofWorker, ({ receipt }) => receipt?.attempt);
@@ -219,7 +219,7 @@ export function describeRunMoments({ isOneMoment, isInferred, spreadMs }: Backup
   return isInferred ? `not of one moment, ${apart} apart` : `moments ${apart} apart`;
 }
 
-/** `9e41c07b  2027-01-31 02:15 UTC  db and uploads  3 files, 8,388,608 bytes  complete  one moment` */
+/** `9e41c07b  2027-01-31 02:15 UTC  db and logs  3 files, 8,192 bytes  complete  one moment` */
 function describeRun(run: BackupRun): string {
   const contents = [...run.backups.values()].flatMap(({ content }) => content ?? []);
   const files = contents.reduce((sum, one) => sum + one.files, 0);

@@ -1,4 +1,4 @@
-/** What a restore and a file that is put back share: restic writes into a volume, within its room. */
+/** Lets restic write into a volume, within its room: for a restore, or to put a file back. */
 import { once } from "node:events";
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";

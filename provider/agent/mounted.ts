@@ -27,7 +27,7 @@ export function mountedAs(directory: string, claim: string): string[] {
 
 const NFS_MAGIC = 0x6969;
 
-/** Adds the likely reason to an error of root in a volume of NFS. Returns any other one as it is. */
+/** Adds the likely reason to an error of root on NFS. Any other error stays as it is. */
 export function nameSquashedRoot(directory: string, error: string): string {
   const isDenied = /permission denied|operation not permitted/i.test(error);
   if (!isDenied || unlessThrown(() => statfsSync(directory).type) !== NFS_MAGIC) return error;

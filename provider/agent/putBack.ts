@@ -2,7 +2,7 @@
  * Puts one file or directory of a backup back into the volume of a PVC, while its app runs.
  *
  * restic restores it into a directory at the top of the volume, and a rename puts it into place.
- * All writes happen in a mount that follows no links, so the app cannot lead them out of its volume.
+ * All writes happen in a mount that follows no links, so the app cannot lead them elsewhere.
  */
 import { lstatSync } from "node:fs";
 import { join } from "node:path";

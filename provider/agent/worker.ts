@@ -83,7 +83,7 @@ export function loginAsKubelet(file: string): KubeRequestSender {
   const [{ user }] = users;
   const server = String(cluster["server"]);
   const identity = {
-    // k0s gives this address for its load balancer, and some versions of Node reject its certificate.
+    // This is k0s's load balancer. Some versions of Node cannot match it with the certificate.
     ...(new URL(server).hostname === "[::1]" && { servername: "localhost" }),
     ca: readPem(cluster, "certificate-authority"),
     cert: readPem(user, "client-certificate"),

@@ -10,7 +10,7 @@ import { findDamage } from "./repository";
 export const isClaimsDamage = (fault: BackupCheckFault): boolean =>
   fault.kind === "damaged" && fault.repository === "claims";
 
-/** While the check reports damage, it reads the whole snapshot back. Undefined if that is intact. */
+/** While the check reports damage, it reads the snapshot back. Undefined if that is intact. */
 export async function findDamageInBackup(
   { objects, restic, status }: Pick<Worker, "objects" | "restic" | "status">,
   snapshot: string,
