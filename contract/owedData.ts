@@ -29,6 +29,8 @@ const dataSource = z.discriminatedUnion("kind", [
   z.object({ kind: z.literal("copy"), ...directory, of: z.object(directory) }),
   /** A new, empty volume. */
   z.object({ kind: z.literal("empty") }),
+  /** A recovery has found several sources, or none. Only the owner can name one. */
+  z.object({ kind: z.literal("undecided") }),
 ]);
 export type DataSource = z.infer<typeof dataSource>;
 
@@ -61,6 +63,8 @@ export function describeDataSource(source: DataSource): string {
       return `its move from ${source.of.node} to ${source.node}`;
     case "empty":
       return "an empty volume";
+    case "undecided":
+      return "your choice of its data";
   }
 }
 

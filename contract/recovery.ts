@@ -1,5 +1,6 @@
 /** What the command `recover` shares with the program, the provider and a repeated run. Pure. */
 import { z } from "zod";
+import { owedDataSchema } from "./owedData";
 
 /** If this variable is set, the program ends when the VMs run, before it registers the cluster. */
 export const MACHINES_ONLY_ENV = "PULUMI_MICROVM_MACHINES_ONLY";
@@ -13,30 +14,16 @@ export const RECOVERY_ENV = "PULUMI_MICROVM_RECOVERY";
 /** The holder of the cluster's lock, if the command that has started Pulumi holds it. */
 export const LOCK_HOLDER_ENV = "PULUMI_MICROVM_LOCK_HOLDER";
 
-const claimStep = z.object({
-  /** NAMESPACE/NAME. */
-  claim: z.string(),
-  /** The volume that was seen to be lost. Absent if the cluster's volume is not known yet. */
-  lostVolume: z.string().optional(),
+/** What the plan of a recovery gives a PVC. */
+const plannedData = owedDataSchema.pick({ claim: true, source: true, filled: true }).extend({
+  /** The volume that the plan has seen as the PVC's. */
+  seenVolume: z.string().optional(),
+  /** The plan has seen that the PVC waits already. */
+  wasOwed: z.boolean(),
 });
+export type PlannedData = z.infer<typeof plannedData>;
 
-const claimRecovery = z.discriminatedUnion("action", [
-  claimStep.extend({ action: z.literal("restore"), snapshot: z.string(), time: z.string() }),
-  claimStep.extend({ action: z.literal("empty") }),
-  // Its directory has survived on a worker, but the cluster will not know its volume.
-  claimStep.extend({
-    action: z.literal("adopt"),
-    volume: z.string(),
-    node: z.string(),
-    path: z.string(),
-  }),
-]);
-export type ClaimRecovery = z.infer<typeof claimRecovery>;
-
-/**
- * The record of a recovery that has begun. Once the apps run, an empty volume looks like surviving
- * data, and has backups of its own. So a repeated run takes the steps for claims from here.
- */
+/** The record of a recovery that has begun. Each host has it. */
 export const recoveryRecord = z.object({
   version: z.literal(1),
   /** RFC 3339, by the clock of a hypervisor. */
@@ -47,6 +34,9 @@ export const recoveryRecord = z.object({
   lostVms: z.array(z.string()),
   /** The cluster has kept a Ceph whose OSDs or monitors were all on those VMs. */
   isCephLost: z.boolean().optional(),
-  claims: z.array(claimRecovery),
+  /** It is here only until an API answers. Then it moves to the cluster, as records of owed PVCs. */
+  owed: z.array(plannedData).default([]),
+  /** The steps of releases up to 0.18.0, which have let these PVCs start empty meanwhile. */
+  claims: z.array(z.object({ claim: z.string(), action: z.string() })),
 });
 export type RecoveryRecord = z.infer<typeof recoveryRecord>;

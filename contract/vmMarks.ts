@@ -115,6 +115,19 @@ export function formatVmMarks(marks: readonly VmMark[]): string {
   return [...new Set(words)].sort().join(",");
 }
 
+/**
+ * A mark without an identity stays on the host that has it, and on no other. There it tells when
+ * that host's VM began, and elsewhere it would pass for that.
+ */
+export function formatVmMarksOfHost(
+  marks: readonly (VmMark & { host?: string })[],
+  host: string,
+): string {
+  const earlier = marks.filter((mark) => mark.identity === undefined && mark.host === host);
+  const parts = [marks.filter(({ identity }) => identity !== undefined), earlier];
+  return parts.map(formatVmMarks).filter(Boolean).join(",");
+}
+
 function formatVmMark({ vm, at, identity, born }: VmMark): string {
   if (identity !== undefined) return `${vm}=${formatVmIdentity(identity)}`;
   return `${vm}@${at}${born === undefined ? "" : `=${born}`}`;

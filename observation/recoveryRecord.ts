@@ -8,8 +8,7 @@ import { urnStackPrefix } from "../base/urn";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { recoveryRecord } from "../contract/recovery";
 import type { RecoveryRecord } from "../contract/recovery";
-import { formatVmMarks, parseVmMarks } from "../contract/vmMarks";
-import type { VmMark } from "../contract/vmMarks";
+import { formatVmMarksOfHost, parseVmMarks } from "../contract/vmMarks";
 import type { ReadContext } from "./connections";
 import { contactableHosts } from "./guests";
 import type { KnownVmMark } from "./namesakes/verdict";
@@ -76,10 +75,16 @@ export async function readVmMarks(context: ReadContext): Promise<KnownVmMark[]> 
   return (await Promise.all(marks)).flat();
 }
 
-export async function writeVmMarks(context: ReadContext, marks: readonly VmMark[]): Promise<void> {
-  if (marks.length === 0) return;
+export async function writeVmMarks(
+  context: ReadContext,
+  marks: readonly KnownVmMark[],
+): Promise<void> {
   const stack = vmMarksKey(context.urn);
-  await askHosts(context, { stack, action: "write", record: formatVmMarks(marks) });
+  const writes = contactableHosts(context).map(async (host) => {
+    const record = formatVmMarksOfHost(marks, host);
+    if (record !== "") await askHosts(context, { stack, action: "write", record }, [host]);
+  });
+  await Promise.all(writes);
 }
 
 /** Removes both records from a host that leaves the stack, if its facts show them. */

@@ -210,12 +210,17 @@ export function chooseBackupRun(
   return { doubt: `no run${wanted === undefined ? "" : ` at or before ${wanted}`} is complete` };
 }
 
+/** `4 s` or `90 min`. */
+export function formatSpread(spreadMs: number): string {
+  const seconds = Math.ceil(spreadMs / 1000);
+  return seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+}
+
 /** `one moment`, `moments 4 s apart` or `not of one moment`. */
 export function describeRunMoments({ isOneMoment, isInferred, spreadMs }: BackupRun): string {
   if (isOneMoment) return "one moment";
   if (spreadMs === 0) return "not of one moment";
-  const seconds = Math.ceil(spreadMs / 1000);
-  const apart = seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+  const apart = formatSpread(spreadMs);
   return isInferred ? `not of one moment, ${apart} apart` : `moments ${apart} apart`;
 }
 

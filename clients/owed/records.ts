@@ -9,6 +9,7 @@
  * A volume with a `claimRef` would hold only the first PVC of that name, and only one that fits
  * its size and its access modes.
  */
+import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { sha256 } from "../../base/hash";
 import { PollAgain, poll, within } from "../../base/wait";
@@ -17,7 +18,7 @@ import { fromJson } from "../../contract/json";
 import { owedDataSchema } from "../../contract/owedData";
 import type { OwedData } from "../../contract/owedData";
 import { ApiFailure, isConflict } from "../kube/failure";
-import { ONE_PAGE } from "../kube/objectClient";
+import { ONE_PAGE, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, KubeRestClient, ObjectApi } from "../kube/objectClient";
 import { PV_API, patchObject, pvcTitle } from "../kube/volumes";
 import type { PvcName } from "../kube/volumes";
@@ -51,6 +52,12 @@ function parseRecord({ metadata }: KubeObject): OwedRecord {
   if (owed !== undefined) return { ...owed, stored: { uid, resourceVersion } };
   const what = `a PVC waits for its data, but this release cannot read its record ${name}`;
   throw new ProviderError("newer-release", what, "Use the release that has written it.");
+}
+
+/** Reads the records as `kubectl get --output=json` prints them. */
+export function parseOwedDataList(json: string): OwedRecord[] {
+  const { items } = z.object({ items: z.array(z.unknown()) }).parse(JSON.parse(json));
+  return items.map((one) => parseRecord(parseKubeObject(one)));
 }
 
 /** In the order of their PVCs' names. */

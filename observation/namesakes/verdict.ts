@@ -94,19 +94,21 @@ function findEndSeconds(
 
 /**
  * When a VM of an earlier release got its name: at the last mark without an identity on its host.
- * The mark of a successor erases such marks there, and those elsewhere do not tell a beginning from
- * an end. Then the latest is taken for the VM's end, and the one before for its beginning. That can
- * be wrong: see the remarks of `chooseClusterLine`.
+ * Up to 0.18.0, the mark of a successor has erased such marks there, and those elsewhere do not tell
+ * a beginning from an end. Then the latest is taken for the VM's end, and the one before for its
+ * beginning. That can be wrong: see the remarks of `chooseClusterLine`.
  */
 function findBeginSeconds(
   vm: FoundVm,
   earlier: readonly KnownVmMark[],
   { marks }: VmEvidence,
 ): number {
-  const areErased = marks.some(
-    ({ vm: name, host, identity }) =>
-      name === vm.name && host === vm.host && identity && isSuccessorOf(identity, undefined),
-  );
+  const areErased =
+    !earlier.some(({ host }) => host === vm.host) &&
+    marks.some(
+      ({ vm: name, host, identity }) =>
+        name === vm.name && host === vm.host && identity && isSuccessorOf(identity, undefined),
+    );
   const latest = Math.max(...earlier.map(({ at }) => at));
   const beforeEnd = earlier.filter(({ host, at }) => (areErased ? at < latest : host === vm.host));
   return Math.max(0, ...beforeEnd.map(({ at }) => at));

@@ -9,17 +9,27 @@
  *
  * B ends the line. So the claim gets B's directory if a disk has it, and otherwise Wednesday. The
  * plan also names Friday. If B had started empty, there would be two lines, and the user chooses.
+ *
+ * A claim that is owed data keeps that source. Then the backups of each namespace are aligned to
+ * one run, and each gets its worker.
  */
 import { DAY_MS } from "../../base/wait";
 import type { ClaimSnapshot } from "../../clients/backups/receipts";
-import type { ClaimRecovery } from "../../contract/recovery";
-import { isClaimStep, isClusterCurrent } from "./claimFacts";
+import { isSnapshotIncomplete } from "../../clients/backups/receipts";
+import {
+  hasStartedEmpty,
+  isClusterCurrent,
+  listOwedVolumes,
+  listVolumesOfFate,
+  namespaceOfClaim,
+} from "./claimFacts";
 import type {
   ClaimDoubt,
   ClaimFacts,
   ClaimFate,
   FoundDirectory,
   OtherClaimData,
+  OwedClaim,
   PlannedClaim,
 } from "./claimFacts";
 import {
@@ -33,6 +43,8 @@ import {
 } from "./claimVolumes";
 import type { ClaimVolume } from "./claimVolumes";
 import type { SurveyedVolume } from "./cluster/volumes";
+import { alignToOneRun } from "./oneRun";
+import { placeRestoredClaims } from "./placement";
 
 /** A claim whose backups have ended so long before those of the others was probably deleted. */
 const DELETED_AFTER_MS = 8 * DAY_MS;
@@ -47,44 +59,52 @@ interface ClaimCase {
   bound: SurveyedVolume | undefined;
   /** Directories with files that no fact ties to a claim, and that may be of this one. */
   untied: FoundDirectory[];
-  /** That of an open recovery. */
-  step: ClaimRecovery | undefined;
+  owed: OwedClaim | undefined;
 }
 
+/** Refuses if no worker has the room for a backup. */
 export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
   const untied = listUntiedDirectories(facts);
-  return listClaimsToPlan(facts).map((claim) => {
+  const cases = listClaimsToPlan(facts).map((claim): ClaimCase => {
     const volumes = listClaimVolumes(claim, facts);
-    const one: ClaimCase = {
+    return {
       claim,
       facts,
       volumes,
       ends: findEndsOfLines(volumes, facts),
       bound: volumes.find(({ bound }) => bound)?.bound,
-      untied: untied.filter(({ pod = claim }) => namespaceIn(pod) === namespaceIn(claim)),
-      step: facts.recovery?.steps.find((step) => step.claim === claim),
+      untied: untied.filter(({ pod = claim }) => namespaceOfClaim(pod) === namespaceOfClaim(claim)),
+      owed: facts.owed.find((one) => one.claim === claim),
     };
-    const fate = decideFate(one);
-    return { ...fate, other: listOtherData(one, fate) };
+  });
+  const choices = cases.map((one) => {
+    const owed = followOwedSource(one);
+    if (owed !== undefined) return { fate: owed, line: [] };
+    const { snapshots = [], bound } = one.ends[0] ?? {};
+    const line = snapshots.filter(({ id }) => id !== bound?.restoredFrom);
+    return { fate: decideFate(one), line };
+  });
+  const fates = placeRestoredClaims(alignToOneRun(choices, facts), facts);
+  return cases.flatMap((one, index) => {
+    const fate = fates[index];
+    return fate ? { ...fate, other: listOtherData(one, fate) } : [];
   });
 }
 
-const namespaceIn = (title: string): string => title.split("/")[0] ?? "";
-
 /** The directories with files whose claim no volume, receipt or record names. */
 export function listUntiedDirectories(facts: ClaimFacts): FoundDirectory[] {
-  const { volumes, snapshots, recovery, directories } = facts;
+  const { volumes, snapshots, owed, directories } = facts;
   const tied = new Set([
     ...volumes.map(({ name }) => name),
     ...[...snapshots.values()].flat().map(({ receipt }) => receipt?.volume),
-    ...(recovery?.steps ?? []).map((step) => step.action === "adopt" && step.volume),
+    ...owed.flatMap(listOwedVolumes),
   ]);
   return directories.filter((one) => !one.isEmpty && !one.releasedFrom && !tied.has(one.volume));
 }
 
 function listClaimsToPlan(facts: ClaimFacts): string[] {
-  const { volumes, recovery, stated, snapshots } = facts;
-  const claims = [...volumes, ...(recovery?.steps ?? [])].map(({ claim }) => claim);
+  const { volumes, owed, recovery, stated, snapshots } = facts;
+  const claims = [...volumes, ...owed].map(({ claim }) => claim).concat(recovery?.unheld ?? []);
   if (!isClusterCurrent(facts)) claims.push(...stated, ...snapshots.keys());
   return [...new Set(claims)].sort();
 }
@@ -101,10 +121,52 @@ function findEndsOfLines(volumes: ClaimVolume[], facts: ClaimFacts): ClaimVolume
   return withData.length > 0 ? withData : ends.slice(-1);
 }
 
+/** Undefined if the claim is owed nothing, or nothing that a new plan could lose. */
+function followOwedSource(one: ClaimCase): ClaimFate | undefined {
+  const { claim, facts, owed } = one;
+  if (owed === undefined || hasEndedSince(one)) return undefined;
+  const { source, ready } = owed;
+  const resume = { claim, action: "resume", owed } as const;
+  if (ready !== undefined) return resume;
+  const all = [...facts.snapshots.values()].flat();
+  const restore = (snapshot: ClaimSnapshot | undefined): ClaimFate => {
+    if (snapshot !== undefined) return { claim, action: "restore", snapshot };
+    return undecided(one, facts.isBucketUnread ? "backups not opened" : "source lost");
+  };
+  switch (source.kind) {
+    case "backup": {
+      const snapshot = all.find(({ id }) => id === source.snapshot);
+      if (facts.isBucketUnread) return resume;
+      return snapshot?.content?.files === 0 ? undefined : restore(snapshot);
+    }
+    case "volume":
+    case "directory": {
+      const isOfSource = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === source.volume;
+      if (source.kind === "directory" && mayHaveDirectory(source, facts)) return resume;
+      const own = all.filter((each) => isOfSource(each) && !isSnapshotIncomplete(each));
+      return restore(own.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)).at(-1));
+    }
+    case "copy": {
+      const hasTarget = facts.workers.some(({ node }) => node === source.node);
+      return hasTarget && one.volumes.some(hasSurvived) ? resume : undefined;
+    }
+    case "empty":
+    case "undecided":
+      return undefined;
+  }
+}
+
+/** A claim that waits gets no backup. So a later one shows that a restored record is outdated. */
+const hasEndedSince = ({ claim, facts: { cluster, snapshots } }: ClaimCase): boolean =>
+  cluster.state === "from backup" &&
+  (snapshots.get(claim) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
+
+const mayHaveDirectory = ({ volume }: { volume: string }, facts: ClaimFacts): boolean =>
+  facts.unreadVms.length > 0 || facts.directories.some((one) => one.volume === volume);
+
 function decideFate(one: ClaimCase): ClaimFate {
-  const { claim, facts, ends, step } = one;
+  const { claim, facts, ends } = one;
   const [end, secondEnd] = ends;
-  if (step !== undefined && isStepToContinue(step, one)) return step;
   if (seemsDeleted(one)) return { claim, action: "deleted" };
   if (secondEnd !== undefined) return undecided(one, "two lines");
   if (end !== undefined && hasSurvived(end)) return keepVolume(one);
@@ -132,33 +194,10 @@ function mayBeStaleCopy(volume: ClaimVolume, { directories }: ClaimFacts): boole
   return directory?.isEmpty === true || (bound !== undefined && bound.doubt !== "worker left");
 }
 
-/** Once the apps run, an empty volume looks like surviving data. So a confirmed step holds. */
-function isStepToContinue(step: ClaimRecovery, one: ClaimCase): boolean {
-  const { bound, volumes } = one;
-  const { recovery, directories, isBucketUnread } = one.facts;
-  if (recovery?.state !== "continued") return false;
-  if (bound?.isBeingAttached && bound.data !== "gone") return true;
-  if (step.action === "adopt" && !directories.some(({ volume }) => volume === step.volume)) {
-    return false;
-  }
-  if (step.action === "empty" && (isBucketUnread || volumes.some(mayHaveData))) return false;
-  if (bound === undefined) return true;
-  if (bound.data === "gone") return bound.name === step.lostVolume && !isOvertaken(step, one);
-  const isMadeSince = bound.since >= recovery.since;
-  if (step.action === "adopt") return !(isMadeSince && bound.isChosen);
-  return step.action === "restore" && !step.lostVolume && isMadeSince && !bound.isChosen;
-}
-
-/** Whether a host that came back has since backed up a later volume than that of the step. */
-function isOvertaken(step: ClaimRecovery, { ends: [end] }: ClaimCase): boolean {
-  if (step.action !== "restore" || end === undefined || end.bound !== undefined) return false;
-  return end.isChosen && !end.snapshots.some(({ id }) => id === step.snapshot);
-}
-
 /** Whether nothing but backups tells of the claim, and these have ended before the loss. */
-function seemsDeleted({ claim, facts, bound, step }: ClaimCase): boolean {
-  const { cluster, stated, snapshots } = facts;
-  if (bound !== undefined || step !== undefined || stated.includes(claim)) return false;
+function seemsDeleted({ claim, facts, bound, owed }: ClaimCase): boolean {
+  const { cluster, stated, snapshots, recovery } = facts;
+  if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(claim)) return false;
   if (cluster.state === "running") return true;
   const lastTime = (all: readonly ClaimSnapshot[] = []): number =>
     Date.parse(all.at(-1)?.time ?? "");
@@ -168,36 +207,27 @@ function seemsDeleted({ claim, facts, bound, step }: ClaimCase): boolean {
 }
 
 function keepVolume(one: ClaimCase): ClaimFate {
-  const { claim, bound, untied, step, facts } = one;
-  if (isMadeEmptyByRecovery(one) && step?.action !== "empty") {
-    if (untied.length > 0) return undecided(one, "maybe on a disk");
-    if (facts.isBucketUnread) return undecided(one, "backups not opened");
+  const { claim, facts, bound, owed } = one;
+  if (owed?.source.kind === "undecided" && !hasEndedSince(one)) return undecided(one, "left open");
+  if (facts.recovery?.unheld.includes(claim) && hasStartedEmpty(claim, facts)) {
+    return undecided(one, "started empty");
   }
   if (bound?.data === "present") return { claim, action: "keep", node: bound.node };
-  const wasLost = bound !== undefined && bound.name === step?.lostVolume;
-  return wasLost ? undecided(one, "disk not read") : { claim, action: "unchecked" };
+  // Its volume may be the lost one, for which it was to get other data.
+  return owed ? undecided(one, "disk not read") : { claim, action: "unchecked" };
 }
-
-/** Flux makes the claims that a replaced cluster lacks, and they get new volumes. */
-const isMadeEmptyByRecovery = ({ bound, facts: { recovery } }: ClaimCase): boolean =>
-  recovery?.isClusterReplaced === true &&
-  bound?.isChosen === false &&
-  bound.since >= recovery.since;
 
 /** `end`: undefined if no volume of the claim is known. */
 function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimFate {
   const { claim, facts, volumes, bound, untied } = one;
   const doubt = doubtLoss(one, end);
   if (doubt !== undefined) return undecided(one, doubt);
-  const lost = bound && { lostVolume: bound.name };
-  const snapshot = end && chooseSnapshot(one, end);
-  if (snapshot !== undefined) {
-    return { claim, action: "restore", snapshot: snapshot.id, time: snapshot.time, ...lost };
-  }
+  const snapshot = end && lastCompleteSnapshot(end);
+  if (snapshot !== undefined) return { claim, action: "restore", snapshot };
   if (facts.isBucketUnread) return undecided(one, "backups not opened");
   if (volumes.some(mayHaveData)) return undecided(one, "no complete backup");
   if (end?.formerClaim !== undefined) return undecided(one, "renamed");
-  if (lost) return { claim, action: "empty", ...lost };
+  if (bound !== undefined) return { claim, action: "empty" };
   if (facts.cluster.state === "not read") return { claim, action: "unchecked" };
   return untied.length > 0 ? undecided(one, "maybe on a disk") : { claim, action: "new" };
 }
@@ -219,13 +249,6 @@ function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | u
   return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;
 }
 
-/** If an open recovery has found the volume lost, its later backups are a second writer's. */
-function chooseSnapshot({ step }: ClaimCase, end: ClaimVolume): ClaimSnapshot | undefined {
-  const wasLost = step?.action === "restore" && (!end.bound || step.lostVolume === end.name);
-  const confirmed = end.snapshots.find(({ id }) => wasLost && id === step.snapshot);
-  return confirmed ?? lastCompleteSnapshot(end);
-}
-
 function listOtherData(one: ClaimCase, fate: ClaimFate): OtherClaimData {
   const [end] = fate.action === "undecided" ? one.ends : [];
   const directories = listOtherDirectories(one, fate);
@@ -244,37 +267,35 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
   const mayBeOwn = ["empty", "undecided"].includes(fate.action) ? untied : [];
   const found = facts.directories
     .filter((each) => !each.isEmpty && (isOwn(each) || mayBeOwn.includes(each)))
-    .filter((each) => !(each.isFilledByRestore && fate.action === "restore"))
     .map((each) => ({ volume: each.volume, vm: each.vm, isOwn: isOwn(each) }));
-  // A step releases the volume that the claim has.
-  if (bound !== undefined && bound.data !== "gone" && !bound.isBeingAttached && isClaimStep(fate)) {
+  // Other data releases the volume that the claim has.
+  const getsData = ["restore", "adopt", "resume"].includes(fate.action);
+  if (bound !== undefined && bound.data !== "gone" && getsData) {
     found.push({ volume: bound.name, vm: bound.node ?? "", isOwn: true });
   }
-  return found.filter(({ volume }) => fate.action !== "adopt" || volume !== fate.volume);
+  return found.filter(({ volume }) => !listVolumesOfFate(fate).includes(volume));
 }
 
 /** The last backups of each lost volume, unless the user has gone on without them. */
 function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
-  const { volumes, ends, facts, step } = claimCase;
+  const { volumes, ends, facts, owed } = claimCase;
   if (fate.action === "deleted") return [];
   const since = ends[0]?.since ?? 0;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
   const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
-  // An interrupted recovery may not have given the claim that backup yet.
-  const isAwaited = ({ id }: ClaimSnapshot): boolean =>
-    fate.action === "restore" && step?.action === "restore" && id === step.snapshot;
   const isLeftBehind = (one: ClaimVolume): boolean =>
     one.since < since &&
-    !one.snapshots.some(isAwaited) &&
     !hasBackupAfter(one, since) &&
     (continuesChoice || (survives && one.bound === undefined));
+  const mayBeLost = (one: ClaimVolume): boolean =>
+    owed ? one.bound?.data !== "present" : !hasSurvived(one);
   const snapshots = volumes
-    .filter((one) => !hasSurvived(one) && mayHaveData(one))
+    .filter((one) => mayBeLost(one) && mayHaveData(one))
     .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))
     .filter((one) => !isLeftBehind(one))
     .flatMap((one) => [lastCompleteSnapshot(one) ?? [], one.snapshots.slice(-1)].flat());
   return [...new Set([...snapshots, ...listBackupsInDoubt(claimCase, fate)])].filter(
-    ({ id }) => fate.action !== "restore" || id !== fate.snapshot,
+    ({ id }) => fate.action !== "restore" || id !== fate.snapshot.id,
   );
 }
 
@@ -282,7 +303,7 @@ function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapsho
 function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
   const all = facts.snapshots.get(claim) ?? [];
   const isUnnamed = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === undefined;
-  const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot);
+  const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot.id);
   const unnamed = all.findLast(isUnnamed);
   if (unnamed === undefined) return [];
   if (taken !== undefined && isUnnamed(taken)) {

@@ -1,112 +1,175 @@
 /** The steps of a recovery that give the claims their data. steps.ts has their order. */
-import { ProviderError } from "../../base/errors";
+import { isDeepStrictEqual } from "node:util";
+import { hasReason } from "../../base/errors";
+import type { ProviderError } from "../../base/errors";
+import { within } from "../../base/wait";
 import { adviseOnDirectories, describeDirectory } from "../../clients/apps/directories";
 import type { VolumeDirectory } from "../../clients/apps/directories";
 import { withLikelyClaims } from "../../clients/apps/directoryOwners";
-import type { RestoreLosses } from "../../clients/backups/agent";
-import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
-import type { PvcName } from "../../clients/kube/volumes";
+import { isVolumeBound, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import { holdOwedClaims } from "../../clients/owed/hold";
+import { forgetOwedData, listOwedData } from "../../clients/owed/records";
+import { readOwedClaim } from "../../clients/owed/savedClaim";
 import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
-import { list, plural } from "../../contract/plural";
+import { continueOwedDataCommand, describeDataSource } from "../../contract/owedData";
+import { plural } from "../../contract/plural";
+import type { PlannedData } from "../../contract/recovery";
+import { owePlannedData, storeDataOfRecovery } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
 import { findStrayDirectories } from "../../observation/directories";
+import { discardInterim } from "../backups/claims/interim";
 import { withClaimWork } from "../backups/claims/work";
+import type { ClaimWorkWithHosts } from "../backups/claims/work";
 import { findGiteaDirectory } from "../stack/giteaClaim";
 import { withSiteHosts } from "../stack/siteHosts";
 import { asFault, asWarning } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { CliError, EXIT } from "../terminal/errors";
-import { describeClaimFate, describeOtherData } from "./claimText";
-import { recoverClaims } from "./cluster/claims";
+import { findVolumeOfClaim } from "./claimFacts";
+import { describeClaimFate, describeOtherData, offerToGoOn } from "./claimText";
+import { settleNamespaces } from "./cluster/claims";
 import { surveyVolumes } from "./cluster/volumes";
 import { CONTINUE_RECOVERY } from "./runs";
 import type { Recovery } from "./runs";
+import { surveySiteMembers } from "./site";
 
 const POD_START_MS = 600_000;
+const HOLD_SECONDS = 60;
 const STRAYS =
   "These directories stay on their disks without a volume. They may have an app's newest data:";
 
-/** The claims that lack their data, and what the user can do about it. */
-interface MissingData {
-  claims: string[];
-  findings: StackFinding[];
+/** What has become of the claims that the plan gives data. */
+export interface GivenData {
+  /** The claims that exist, and whose pods cannot start. */
+  waiting: string[];
+  /** Lost claims that the plan could not see, and that get nothing. */
+  unplanned: string[];
+  /** By namespace. Only the user can mend these. */
+  failures: Map<string, ProviderError>;
 }
+
+const withWork = <T>(site: Recovery, use: (work: ClaimWorkWithHosts) => Promise<T>): Promise<T> =>
+  withSiteHosts(site, (context) =>
+    withClaimWork(context, (work) => use({ ...work, podStartMs: POD_START_MS })),
+  );
 
 /**
- * Returns the failures that only the user can mend. Throws after any other: the record then stays,
- * with the backup that was confirmed for each claim.
+ * Stores the records in a cluster that runs. Any other gets them when its API first answers. An app
+ * that could run on its present volume stops now. The others keep their PVCs until `up` has run,
+ * so that Flux can delete those that have left the tree.
  */
-export async function giveClaimsTheirData(recovery: Recovery): Promise<MissingData> {
-  const { terminal, record } = recovery;
-  if (record.claims.length === 0) return { claims: [], findings: [] };
-  const open = new Set(record.claims.map(({ claim }) => claim));
-  const failures: ProviderError[] = [];
-  const reports = {
-    onDone(claim: string, text: string): void {
-      open.delete(claim);
-      terminal.print(`${claim} ${text}.`);
-    },
-    onFailure: (error: ProviderError): void => void failures.push(error),
-    confirmLosses: refuseDamagedBackup,
-  };
-  await withSiteHosts(recovery, (context) =>
-    withClaimWork(context, (work) =>
-      recoverClaims({ ...work, ...reports, podStartMs: POD_START_MS }, record),
-    ),
-  );
-  const needsUser = ({ reason }: ProviderError): boolean => ["input", "data-loss"].includes(reason);
-  if (failures.every(needsUser)) {
-    const object = `data of ${list([...open])}`;
-    const findings = failures.map(({ what, remedy = "" }) => asFault("data", object, what, remedy));
-    return { claims: [...open], findings };
-  }
-  for (const error of failures) terminal.note(`error: ${errorText(error)}`);
-  const what = `the cluster runs, but ${plural(failures.length, "PVC")} did not get the data`;
-  throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
-}
-
-/** The plan has not named such a loss, so only the user can accept it. */
-function refuseDamagedBackup(name: PvcName, { lost, cause }: RestoreLosses): never {
-  throw new ProviderError(
-    "data-loss",
-    `the backup of ${pvcTitle(name)} has lost ${plural(lost, "path")}: ${cause}`,
-    `To list them, and restore the rest: ${ownCommand(`pvc restore ${pvcTitle(name)}`)}`,
-  );
-}
-
-/** Adds to the failed claims those that the plan has left to the user, or could not see. */
-export async function findDataStillMissing(
-  recovery: Recovery,
-  failed: MissingData,
-): Promise<MissingData> {
-  if (recovery.model.cluster === undefined) return failed;
-  const { claims, facts } = recovery.plan;
-  const undecided = claims.filter(({ action }) => action === "undecided");
-  const known = [...failed.claims, ...undecided.map(({ claim }) => claim)];
-  return withSiteHosts(recovery, async (context) => {
-    const lost = facts.cluster.state === "not read" ? await listClaimsWithoutData(context) : [];
-    const further = lost.filter((claim) => !known.includes(claim));
-    const findings = [
-      ...failed.findings,
-      ...undecided.map((one) => {
-        const what = `${one.claim} ${describeClaimFate(one, facts)}.`;
-        return asFault("data", `data of ${one.claim}`, what, ...describeOtherData(one));
-      }),
-      ...further.map((claim) => {
-        const remedy = `For a plan: ${ownCommand("recover")}`;
-        return asFault("data", `data of ${claim}`, `The data of ${claim} is lost too.`, remedy);
-      }),
-    ];
-    return { claims: [...known, ...further], findings };
+export async function holdClaims(recovery: Recovery): Promise<void> {
+  const { model, record, plan } = recovery;
+  if (record.owed.length === 0) return;
+  const members = await withSiteHosts(recovery, (context) => surveySiteMembers(context, model));
+  const controller = members.find(({ answers }) => answers);
+  if (controller === undefined) return;
+  await withWork(recovery, async (work) => {
+    await storeDataOfRecovery(work.call, controller.host);
+    for (const { claim } of record.owed) {
+      if (findVolumeOfClaim(pvcTitle(claim), plan.facts)?.isMountable !== true) continue;
+      // A pod on a worker that is down ends only after `up`. The later step names what is left.
+      await holdOwedClaims(
+        { ...work, call: within(work.call, HOLD_SECONDS) },
+        claim.namespace,
+        [],
+        [claim.name],
+      ).catch((error: unknown) => {
+        if (!hasReason(error, "deadline", "unconfirmed")) throw error;
+      });
+    }
   });
 }
 
-/** The ending reads each claim again, and names those that it cannot judge. */
-async function listClaimsWithoutData(context: Context): Promise<string[]> {
-  const all = await listPersistentVolumes(context.pool.cluster().objects(context));
-  const volumes = await surveyVolumes(context, all, { vms: [], isCephLost: false, hasApi: true });
-  return volumes.filter(({ data }) => data === "gone").map(({ claim }) => claim);
+/** Throws after a failure that a repeat can mend. The PVCs wait meanwhile. */
+export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData> {
+  const { terminal, model, plan } = recovery;
+  if (model.cluster === undefined) return { waiting: [], unplanned: [], failures: new Map() };
+  const given = await withWork(recovery, async (work) => {
+    const { planned, unplanned } = await confirmLosses(work.call, recovery);
+    await owePlannedData(work, planned);
+    for (const { claim, source, filled } of planned) {
+      // Its worker may be lost, with a part of the backup.
+      const isBegun = plan.facts.owed.some((one) => one.claim === pvcTitle(claim) && one.isBegun);
+      if (source.kind === "backup" && !filled && !isBegun) await discardInterim(work, claim);
+    }
+    const { waiting, failures } = await settleNamespaces(work, planned, terminal.print);
+    return { waiting: [...waiting, ...unplanned], unplanned, failures };
+  });
+  const failures = [...given.failures.values()];
+  if (failures.every((one) => hasReason(one, "input", "data-loss", "unconfirmed"))) return given;
+  for (const error of failures) terminal.note(`error: ${errorText(error)}`);
+  const what = `the cluster runs, but ${plural(given.waiting.length, "PVC")} did not get the data`;
+  throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
+}
+
+/** A plan that could not read the cluster holds only for the claims that turn out to be lost. */
+async function confirmLosses(
+  context: Context,
+  { plan, record }: Recovery,
+): Promise<{ planned: readonly PlannedData[]; unplanned: string[] }> {
+  if (plan.facts.cluster.state !== "not read") return { planned: record.owed, unplanned: [] };
+  const objects = context.pool.cluster().objects(context);
+  const bound = (await listPersistentVolumes(objects)).filter(isVolumeBound);
+  const volumes = await surveyVolumes(context, bound, { vms: [], isCephLost: false, hasApi: true });
+  const records = await listOwedData(objects);
+  const planned = record.owed.filter(({ claim, source }) => {
+    const waits = records.find((one) => pvcTitle(one.claim) === pvcTitle(claim));
+    if (waits !== undefined) return isDeepStrictEqual(waits.source, source);
+    return volumes.some(
+      (one) => one.claim === pvcTitle(claim) && one.data === "gone" && !one.doubt,
+    );
+  });
+  const known = [...planned, ...records].map(({ claim }) => pvcTitle(claim));
+  const lost = volumes.filter(({ data }) => data === "gone").map(({ claim }) => claim);
+  return { planned, unplanned: lost.filter((claim) => !known.includes(claim)) };
+}
+
+/** Call it when all apps are ready. A PVC that is missing then has left the tree since its backup. */
+export async function forgetUnmadeClaims(recovery: Recovery): Promise<void> {
+  const { terminal, record, plan } = recovery;
+  if (record.owed.length === 0) return;
+  const planned = record.owed.map(({ claim }) => pvcTitle(claim));
+  await withWork(recovery, async ({ objects }) => {
+    for (const one of await listOwedData(objects)) {
+      const claim = pvcTitle(one.claim);
+      if (!planned.includes(claim) || plan.facts.stated.includes(claim)) continue;
+      if ((await readOwedClaim(objects, one)) !== undefined) continue;
+      await forgetOwedData(objects, one);
+      terminal.print(`${claim} is not restored: no app has made that PVC. Its backups stay.`);
+    }
+  });
+}
+
+/** The claims that lack their data, each with a fault that says what the user can do. */
+export async function findDataStillMissing(
+  recovery: Recovery,
+  { unplanned, failures }: GivenData,
+): Promise<{ claims: string[]; findings: StackFinding[] }> {
+  if (recovery.model.cluster === undefined) return { claims: [], findings: [] };
+  const { claims, facts } = recovery.plan;
+  const faults = new Map<string, [what: string, ...remedy: string[]]>();
+  for (const claim of unplanned) {
+    faults.set(claim, [
+      `The data of ${claim} is lost too.`,
+      `For a plan: ${ownCommand("recover")}`,
+    ]);
+  }
+  for (const { claim, source } of await withWork(recovery, (work) => listOwedData(work.objects))) {
+    const waits = `${pvcTitle(claim)} still waits for ${describeDataSource(source)}`;
+    const { what, remedy = `To go on: ${continueOwedDataCommand(claim.namespace)}` } =
+      failures.get(claim.namespace) ?? {};
+    faults.set(pvcTitle(claim), [what ? `${waits}: ${what}` : `${waits}.`, remedy]);
+  }
+  for (const one of claims.filter(({ action }) => action === "undecided")) {
+    const remedy = [...describeOtherData(one), ...offerToGoOn(one, facts)];
+    faults.set(one.claim, [`${one.claim} ${describeClaimFate(one, facts)}.`, ...remedy]);
+  }
+  return {
+    claims: [...faults.keys()],
+    findings: [...faults].map(([claim, texts]) => asFault("data", `data of ${claim}`, ...texts)),
+  };
 }
 
 /**

@@ -9,9 +9,16 @@ import {
 import type { VolumeDirectory } from "../../clients/apps/directories";
 import { formatSnapshotTime } from "../../clients/backups/history";
 import { ownCommand } from "../../contract/commands";
+import { describeDataSource } from "../../contract/owedData";
 import { list } from "../../contract/plural";
-import { isClusterCurrent } from "./claimFacts";
-import type { ClaimDoubt, ClaimFacts, PlannedClaim } from "./claimFacts";
+import {
+  findVolumeOfClaim,
+  hasStartedEmpty,
+  isClaimCertain,
+  listVolumesOfFate,
+} from "./claimFacts";
+import type { ClaimDoubt, ClaimFacts, PlannedClaim, RestorePlace } from "./claimFacts";
+import { chooseDataSource } from "./plannedData";
 
 const DOUBTS: Record<ClaimDoubt, string> = {
   "two lines": "two of its volumes have different data",
@@ -22,6 +29,9 @@ const DOUBTS: Record<ClaimDoubt, string> = {
   "backups not opened": "its backups were not opened",
   "no complete backup": "its last volume has no complete backup",
   renamed: "its volume is known under the name of another PVC",
+  "left open": "an earlier recovery has left the choice to you",
+  "source lost": "the data that it has waited for is lost",
+  "started empty": "it has got an empty volume during the recovery",
   "worker left": "its worker has left the site, and may still have its data",
   "Ceph lost": "Ceph must be repaired first",
   "Ceph down": "Ceph has lost its quorum or a pool, and must be repaired first",
@@ -32,19 +42,25 @@ const IF_STILL_USED = "if an app still has it";
 export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): string {
   switch (planned.action) {
     case "restore": {
-      const source = `the backup of ${formatSnapshotTime(planned.time)}`;
+      const source = `the backup of ${formatSnapshotTime(planned.snapshot.time)}${describePlace(planned)}`;
       if (facts.cluster.state === "not read") return `from ${source}, if it is lost`;
-      return isCertain(planned, facts) ? `from ${source}` : `${IF_STILL_USED}, it gets ${source}`;
+      return isClaimCertain(planned.claim, facts)
+        ? `from ${source}`
+        : `${IF_STILL_USED}, it gets ${source}`;
     }
     case "empty":
     case "new":
       return describeEmptyClaim(planned, facts);
     case "adopt":
-      return isCertain(planned, facts)
+      return isClaimCertain(planned.claim, facts)
         ? `stays as it is, on ${planned.node}`
         : `${IF_STILL_USED}, it gets its directory on ${planned.node}`;
+    case "resume":
+      return `still waits for ${describeDataSource(planned.owed.source)}, and gets it`;
     case "keep":
-      return `stays as it is${planned.node === undefined ? "" : `, on ${planned.node}`}`;
+      return hasStartedEmpty(planned.claim, facts)
+        ? `has started empty in this recovery, and keeps that volume${describePlace(planned)}`
+        : `stays as it is${describePlace(planned)}`;
     case "unchecked":
       return "is left as it is; its data was not checked";
     case "deleted":
@@ -54,11 +70,18 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
   }
 }
 
+function describePlace({ node, movedFrom }: RestorePlace): string {
+  if (node === undefined) return "";
+  if (movedFrom === undefined) return `, on ${node}`;
+  const cause = movedFrom.cause === "left" ? "is no longer a worker" : "lacks the room";
+  return `, on ${node}, because ${movedFrom.node} ${cause}`;
+}
+
 function describeEmptyClaim(planned: PlannedClaim, facts: ClaimFacts): string {
   const fate = mayBeOnWorker(planned, facts)
     ? "gets a new volume; a worker may have data of it"
     : "starts empty";
-  return isCertain(planned, facts)
+  return isClaimCertain(planned.claim, facts)
     ? `has no backup, and ${fate}`
     : `has no backup; ${IF_STILL_USED}, it ${fate}`;
 }
@@ -68,19 +91,6 @@ const mayBeOnWorker = ({ other }: PlannedClaim, facts: ClaimFacts): boolean =>
   other.directories.length + facts.unreadVms.length > 0 ||
   (facts.cluster.state === "not read" && facts.directories.some(({ isEmpty }) => !isEmpty));
 
-/**
- * Whether the PVC will exist. Its backups, and those of the cluster, can tell of one that a commit
- * has deleted since. A chart's PVCs are not known, but usually have the name of their release.
- */
-function isCertain({ claim }: PlannedClaim, facts: ClaimFacts): boolean {
-  const { stated, volumes, hasTree, releases = [] } = facts;
-  if (stated.includes(claim)) return true;
-  const mayBePruned = hasTree === true && !isClusterCurrent(facts);
-  if (!mayBePruned && volumes.some((one) => one.claim === claim)) return true;
-  const [namespace, name = ""] = claim.split("/");
-  return releases.some((release) => release.namespace === namespace && name.includes(release.name));
-}
-
 /** The directories with files that no PVC gets, and that the cluster does not list as released. */
 function listStrayDirectories(
   claims: readonly PlannedClaim[],
@@ -88,8 +98,7 @@ function listStrayDirectories(
 ): VolumeDirectory[] {
   // The cluster may know each of them.
   if (facts.cluster.state === "not read") return [];
-  const adopted = claims.map((one) => one.action === "adopt" && one.volume);
-  const settled = [...adopted, facts.giteaDirectory];
+  const settled = [...claims.flatMap(listVolumesOfFate), facts.giteaDirectory];
   return facts.directories.filter(
     ({ volume, releasedFrom, isEmpty }) =>
       !isEmpty && releasedFrom === undefined && !settled.includes(volume),
@@ -207,6 +216,16 @@ const indent = (lines: readonly string[]): string[] => lines.map((line) => `  ${
 const underHeading = (heading: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : [heading, ...indent(lines)];
 
+/** The way on for an undecided PVC, if the user wants none of the data that is offered. */
+export function offerToGoOn(planned: PlannedClaim, facts: ClaimFacts): string[] {
+  const { claim } = planned;
+  if (chooseDataSource(planned, facts)?.kind !== "undecided") return [];
+  const { data = "gone" } = findVolumeOfClaim(claim, facts) ?? {};
+  const aim = data === "gone" ? "let it start empty" : "go on with its present volume";
+  const command = ownCommand(`pvc accept ${claim}`);
+  return [`The pods of ${claim} wait until you choose. To ${aim}: ${command}`];
+}
+
 /** The lines below the table of the plan. */
 export function describeUnusedData(claims: readonly PlannedClaim[], facts: ClaimFacts): string[] {
   const strays = listStrayDirectories(claims, facts);
@@ -220,6 +239,7 @@ export function describeUnusedData(claims: readonly PlannedClaim[], facts: Claim
       "These directories may have an app's newest data. They stay, to be reattached afterwards:",
       strays.flatMap((one) => describeStrayDirectory(one, claims, facts)),
     ),
+    ...claims.flatMap((one) => offerToGoOn(one, facts)),
   ];
   if (claims.some((one) => one.action === "undecided" && one.doubt === "Ceph down")) {
     lines.push(RESTORE_CEPH_QUORUM);

@@ -1,6 +1,6 @@
 /**
  * Puts together the volumes that a claim has had, from the cluster, the receipts of its backups,
- * the disks and the record of an open recovery. Pure.
+ * the disks and the record of what it is owed. Pure.
  */
 import { isSnapshotAfter, snapshotClaimSince } from "../../clients/backups/history";
 import { isSnapshotIncomplete } from "../../clients/backups/receipts";
@@ -45,9 +45,8 @@ export function listClaimVolumes(claim: string, facts: ClaimFacts): ClaimVolume[
     if (volume === undefined) continue;
     note(volume, snapshotClaimSince(one) || Date.parse(one.time), accepted).snapshots.push(one);
   }
-  for (const step of facts.recovery?.steps ?? []) {
-    if (step.claim === claim && step.action === "adopt") note(step.volume, 0, false);
-  }
+  const source = facts.owed.find((one) => one.claim === claim)?.source;
+  if (source?.kind === "directory") note(source.volume, 0, false);
   const bound = facts.volumes.find((one) => one.claim === claim);
   if (bound !== undefined) {
     const volume = note(bound.name, bound.since, bound.isChosen);

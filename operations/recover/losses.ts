@@ -11,7 +11,7 @@ import { ownCommand } from "../../contract/commands";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import { makeVmIdentity, toVmMark } from "../../contract/vmMarks";
-import type { VmIdentity, VmMark } from "../../contract/vmMarks";
+import type { VmIdentity } from "../../contract/vmMarks";
 import type { SurveyedMember } from "../../provider/commands/recover";
 import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
 import { refuseRecovery } from "../terminal/errors";
@@ -168,7 +168,7 @@ export function planVmMarks(
   survey: SiteSurvey,
   { newVms }: SiteLosses,
   draw: () => Pick<VmIdentity, "vmId" | "since">,
-): { marks: VmMark[]; kept: (JudgedVm & { identity: VmIdentity })[] } {
+): { marks: KnownVmMark[]; kept: (JudgedVm & { identity: VmIdentity })[] } {
   const known = listKnownMarks(survey);
   const listIdentities = (vm: string): (VmIdentity | undefined)[] => {
     const inState = survey.recorded?.identities[vm];

@@ -3,23 +3,61 @@ import { z } from "zod";
 import type { VolumeDirectory } from "../../clients/apps/directories";
 import { isVolumeBound, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
-import { RESTORING_CLAIM } from "../../contract/claimBackups";
+import { dueVolume } from "../../contract/owedData";
+import type { OwedData } from "../../contract/owedData";
 import { isHelmRelease } from "../../gitops/releases/release";
 import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
 import { searchMemberDisks } from "../../observation/directories";
+import type { SiteModel } from "../../site/model";
+import { interimName, selectInterimVolumes } from "../backups/claims/interim";
 import { listClaimBackups } from "../backups/cluster/search";
 import type { BackupSearch, ClaimBackupsInBucket } from "../backups/cluster/search";
 import { giteaClaimInSite } from "../../site/gitops/giteaClaim";
 import { findGiteaDirectory } from "../stack/giteaClaim";
 import type { ClaimFacts, FoundDirectory } from "./claimFacts";
-import type { SurveyedVolume } from "./cluster/volumes";
+import { surveyVolumes } from "./cluster/volumes";
+import type { LostStorage, SurveyedVolume } from "./cluster/volumes";
+import { judgeLocalClaims, observeWorkerRoom } from "./observeRoom";
 
 /** The volumes that the recovered cluster will have. */
-export interface KnownVolumes extends Pick<ClaimFacts, "cluster"> {
+export interface KnownVolumes extends Pick<ClaimFacts, "cluster" | "owed"> {
   all: readonly PersistentVolume[];
-  /** The bound ones of apps. */
+  /** Those that the claims of apps have, or had when they began to wait. */
   surveyed: readonly SurveyedVolume[];
+}
+
+/** Leaves out the claim of Gitea: `up` gives it a new volume, and pushes the tree again. */
+export async function surveyKnownVolumes(
+  context: Context,
+  model: SiteModel,
+  { volumes: all, records }: { volumes: readonly PersistentVolume[]; records: readonly OwedData[] },
+  lost: LostStorage,
+): Promise<Omit<KnownVolumes, "cluster">> {
+  const objects = lost.hasApi ? context.pool.cluster().objects(context) : undefined;
+  const interim = await selectInterimVolumes(all, objects);
+  const ofApps = all.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaClaimInSite(model));
+  const bound = ofApps.filter((one) => isVolumeBound(one) && !interim.includes(one));
+  const isBound = (claim: string): boolean =>
+    bound.some(({ spec }) => pvcTitle(spec.claimRef) === claim);
+  const taken = ofApps.filter(({ metadata, spec }) => {
+    const record = records.find(({ claim }) => pvcTitle(claim) === pvcTitle(spec.claimRef));
+    return record?.former === metadata.name && !isBound(pvcTitle(record.claim));
+  });
+  const due = all.filter(({ metadata }) => records.some((one) => dueVolume(one) === metadata.name));
+  const own = [...bound, ...taken];
+  const judged = await surveyVolumes(context, [...new Set([...own, ...due, ...interim])], lost);
+  const left = judged.filter(({ data, doubt }) => data !== "gone" || doubt === "Ceph down");
+  return {
+    all,
+    surveyed: judged.filter(({ name }) => own.some(({ metadata }) => metadata.name === name)),
+    owed: records.map((record) => ({
+      claim: pvcTitle(record.claim),
+      source: record.source,
+      ready: left.find(({ name }) => name === dueVolume(record))?.name,
+      isBegun: left.some(({ claim }) => claim === pvcTitle(interimName(record.claim))),
+    })),
+  };
 }
 
 interface Circumstances extends Pick<ClaimFacts, "recovery"> {
@@ -34,21 +72,26 @@ export async function observeClaimFacts(
   known: KnownVolumes,
   { recovery, lostVms, objects }: Circumstances,
 ): Promise<ClaimFacts> {
-  const { cluster, surveyed: volumes } = known;
+  const { cluster, surveyed: volumes, owed } = known;
   const needsBackups =
     cluster.state !== "running" ||
+    owed.length > 0 ||
     volumes.some(({ data }) => data === "gone") ||
-    (recovery !== undefined && (recovery.isClusterReplaced || recovery.steps.length > 0));
+    (recovery !== undefined && (recovery.isClusterReplaced || recovery.unheld.length > 0));
   const backups = needsBackups ? await listBackupsOfApps(search) : NO_BACKUPS;
   const disks = await observeDisks(context, known, lostVms);
+  const classes = await listStatedClaims(objects);
   return {
     cluster,
     volumes,
+    owed,
     recovery,
     ...backups,
     ...disks,
+    workers: await observeWorkerRoom(context, search.model, known.all, lostVms),
+    isLocal: await judgeLocalClaims(search.model, objects, classes),
     giteaDirectory: findGiteaDirectory(search.model, disks.directories)?.volume,
-    stated: await listStatedClaims(objects),
+    stated: [...classes.keys()],
     hasTree: search.model.gitOps?.tree !== undefined,
     releases: await listReleases(objects),
   };
@@ -76,7 +119,9 @@ async function observeDisks(
   lostVms: readonly string[],
 ): Promise<Pick<ClaimFacts, "directories" | "unreadVms">> {
   const missed = surveyed.filter(({ data }) => data === "gone").map(({ name }) => name);
-  const released = all.filter((one) => !isVolumeBound(one));
+  const released = all.filter(
+    (one) => !isVolumeBound(one) && !surveyed.some(({ name }) => name === one.metadata.name),
+  );
   const inUse = all.filter((one) => !released.includes(one) && !missed.includes(one.metadata.name));
   const { directories, unread } = await searchMemberDisks(context, inUse, "whole");
   return {
@@ -90,10 +135,7 @@ function withReleasedVolume(
   released: readonly PersistentVolume[],
 ): FoundDirectory {
   const volume = released.find(({ metadata }) => metadata.name === directory.volume);
-  if (volume === undefined) return directory;
-  const releasedFrom = pvcTitle(volume.spec.claimRef);
-  const isFilledByRestore = volume.metadata.annotations[RESTORING_CLAIM] === releasedFrom;
-  return { ...directory, releasedFrom, isFilledByRestore };
+  return volume ? { ...directory, releasedFrom: pvcTitle(volume.spec.claimRef) } : directory;
 }
 
 const helmRelease = z.object({
@@ -111,21 +153,33 @@ export function listReleases(
   return Promise.all(releases);
 }
 
+const claimSpec = z.object({ storageClassName: z.string().optional() }).catch({});
 const statefulSet = z.object({
   replicas: z.int().min(0).max(1000).default(1),
   ordinals: z.object({ start: z.int().default(0) }).prefault({}),
-  volumeClaimTemplates: z.array(z.object({ metadata: z.object({ name: z.string() }) })),
+  volumeClaimTemplates: z.array(
+    z.object({ metadata: z.object({ name: z.string() }), spec: claimSpec }),
+  ),
 });
 
-/** The claims of the tree, and those of its StatefulSets. A chart's claims are not known here. */
-export async function listStatedClaims(objects: readonly TreeObject[]): Promise<string[]> {
-  const claims = objects.filter(({ kind }) => kind === "PersistentVolumeClaim").map(pvcTitle);
+/**
+ * The claims of the tree, and those of its StatefulSets, each with the storage class that it names.
+ * A chart's claims are not known here.
+ */
+export async function listStatedClaims(
+  objects: readonly TreeObject[],
+): Promise<Map<string, string | undefined>> {
+  const claims = new Map<string, string | undefined>();
+  for (const one of objects.filter(({ kind }) => kind === "PersistentVolumeClaim")) {
+    claims.set(pvcTitle(one), claimSpec.parse((await one.read()).object["spec"]).storageClassName);
+  }
   for (const { namespace, name, read } of objects.filter(({ kind }) => kind === "StatefulSet")) {
-    const spec = statefulSet.safeParse((await read()).object["spec"]).data;
-    if (spec === undefined) continue;
-    for (const { metadata } of spec.volumeClaimTemplates) {
-      for (let index = 0; index < spec.replicas; index++) {
-        claims.push(`${namespace}/${metadata.name}-${name}-${spec.ordinals.start + index}`);
+    const set = statefulSet.safeParse((await read()).object["spec"]).data;
+    if (set === undefined) continue;
+    for (const { metadata, spec } of set.volumeClaimTemplates) {
+      for (let index = 0; index < set.replicas; index++) {
+        const claim = `${namespace}/${metadata.name}-${name}-${set.ordinals.start + index}`;
+        claims.set(claim, spec.storageClassName);
       }
     }
   }

@@ -1,6 +1,8 @@
 /** Observes a site and its backups, and lets the planners decide. Changes nothing. */
-import { listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import { listPersistentVolumes } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
+import { listOwedData } from "../../clients/owed/records";
+import type { OwedData } from "../../contract/owedData";
 import { withFingerprintColons } from "../../components/providerInputs";
 import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
 import type { RecoveryRecord } from "../../contract/recovery";
@@ -15,7 +17,6 @@ import {
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
 import { stackSecrets } from "../pulumi/config";
 import { hasBucketOnlyInTree } from "../../site/gitops/backups";
-import { giteaClaimInSite } from "../../site/gitops/giteaClaim";
 import { evaluateFlake } from "../stack/site";
 import type { SiteAccess } from "../stack/siteHosts";
 import type { StackState } from "../stack/state";
@@ -25,8 +26,6 @@ import { silentTerminal } from "../terminal/terminal";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { planClaimsForRecovery } from "./claimPlan";
 import { hasLostCeph, isCephStillLost } from "./cluster/ceph";
-import { surveyVolumes } from "./cluster/volumes";
-import type { SurveyedVolume } from "./cluster/volumes";
 import {
   findSiteLosses,
   listAbandonedControllers,
@@ -36,10 +35,10 @@ import {
   requireReplaceableCluster,
 } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
-import { observeClaimFacts } from "./observeClaims";
+import { observeClaimFacts, surveyKnownVolumes } from "./observeClaims";
 import type { KnownVolumes } from "./observeClaims";
 import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
-import { judgeOpenRecovery } from "./record";
+import { toOpenRecovery } from "./record";
 import {
   refuseClosedSite,
   refuseUnfitKeys,
@@ -106,7 +105,7 @@ export async function planRecovery(
 
   const lostVms = vmsWithoutDisks(survey, losses);
   const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
-  const recovery = record && judgeOpenRecovery(record, hasLostMachines(survey, losses), Date.now());
+  const recovery = record && toOpenRecovery(record);
   const objects = tree?.read.objects ?? [];
   const facts = await observeClaimFacts(context, search, known, { recovery, lostVms, objects });
   const claims = planClaimsForRecovery(facts);
@@ -131,15 +130,19 @@ async function observeDamage(
   const losses = findSiteLosses(survey);
   const damage = { survey, losses, record, live: undefined };
   if (!survey.members.some(({ answers }) => answers)) return damage;
-  const all = await listPersistentVolumes(context.pool.cluster().objects(context));
-  const surveyed = await surveyAppVolumes(context, site.model, damage, all);
-  return { ...damage, live: { cluster: { state: "running" }, all, surveyed } };
+  const objects = context.pool.cluster().objects(context);
+  // In this order, a wait that ends meanwhile has its volume in the list.
+  const records = await listOwedData(objects);
+  const all = await listPersistentVolumes(objects);
+  const volumes = await surveyAppVolumes(context, site.model, damage, all, records);
+  return { ...damage, live: { cluster: { state: "running" }, ...volumes } };
 }
 
 const isIntact = ({ survey, losses, record, live }: Damage): boolean =>
   record === undefined &&
   !hasLostMachines(survey, losses) &&
   survey.recorded !== undefined &&
+  !live?.owed.length &&
   !live?.surveyed.some(({ data }) => data === "gone");
 
 function refuseUnfitRequest(model: SiteModel, damage: Damage, options: RecoveryOptions): void {
@@ -158,11 +161,11 @@ async function readVolumesOfBackup(
 ): Promise<KnownVolumes> {
   if (backup?.verified.volumes === undefined) {
     const isNew = model.cluster === undefined || (damage.losses.isClusterLost && !backup);
-    return { cluster: { state: isNew ? "new" : "not read" }, all: [], surveyed: [] };
+    return { cluster: { state: isNew ? "new" : "not read" }, all: [], surveyed: [], owed: [] };
   }
-  const { volumes: all, made } = backup.verified;
-  const surveyed = await surveyAppVolumes(context, model, damage, all);
-  return { cluster: { state: "from backup", made: made.getTime() }, all, surveyed };
+  const { volumes: all, owed = [], made } = backup.verified;
+  const volumes = await surveyAppVolumes(context, model, damage, all, owed);
+  return { cluster: { state: "from backup", made: made.getTime() }, ...volumes };
 }
 
 export function hasLostMachines(survey: SiteSurvey, losses: SiteLosses): boolean {
@@ -184,19 +187,17 @@ export function vmsWithoutDisks(survey: SiteSurvey, losses: SiteLosses): string[
   return [...absent, ...removed];
 }
 
-/** Without the claim of Gitea: `up` gives it a new volume, and pushes the tree again. */
 async function surveyAppVolumes(
   context: Context,
   model: SiteModel,
   { survey, losses, record }: Damage,
   volumes: readonly PersistentVolume[],
-): Promise<SurveyedVolume[]> {
+  records: readonly OwedData[],
+): Promise<Omit<KnownVolumes, "cluster">> {
   const vms = vmsWithoutDisks(survey, losses);
-  const giteaClaim = giteaClaimInSite(model);
-  const ofApps = volumes.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaClaim);
   const hasApi = survey.members.some(({ answers }) => answers);
   const isCephLost = isCephStillLost(record, volumes) || (await hasLostCeph(context, model, vms));
-  return surveyVolumes(context, ofApps, { vms, hasApi, isCephLost });
+  return surveyKnownVolumes(context, model, { volumes, records }, { vms, hasApi, isCephLost });
 }
 
 async function chooseClusterBackup(

@@ -5,6 +5,7 @@ import { DOCS } from "../../contract/manual";
 import { list } from "../../contract/plural";
 import { describeClaimFate, describeUnknownClaims, describeUnusedData } from "./claimText";
 import { hasLostHost, listMissingVolumes, listPlacedVms, listVmsWithLostImages } from "./losses";
+import { describeMomentsOfApps } from "./oneRun";
 import type { RecoveryPlan } from "./plan";
 import { describeJudgedVms } from "./vmText";
 
@@ -90,6 +91,7 @@ function clusterRows({ survey, losses, backup }: RecoveryPlan): Row[] {
   ];
 }
 
+/** An offer of another command must not be the last line, or the question would seem to ask for it. */
 function closingLines(plan: RecoveryPlan): string[] {
   const { losses, backup, claims, facts, isCephLost, remarks } = plan;
   const lines = [...describeUnusedData(claims, facts), ...remarks];
@@ -104,8 +106,15 @@ function closingLines(plan: RecoveryPlan): string[] {
     const command = ownCommand("recover --new-cluster");
     lines.push(
       NEW_CLUSTER_COSTS,
-      `If you accept that, get a new cluster and a new Ceph: ${command}`,
+      `For a new cluster and a new Ceph, stop here, and run: ${command}`,
     );
   }
-  return lines;
+  if (lines.length > 0) lines.push(summarizePlan(plan));
+  return [...describeMomentsOfApps(claims, facts), ...lines];
+}
+
+function summarizePlan({ losses, backup }: RecoveryPlan): string {
+  const replacement = backup ? "the cluster comes from its backup" : "the cluster is made anew";
+  const cluster = losses.isClusterLost ? replacement : "no cluster is replaced";
+  return `If you go on, the table above applies: ${cluster}.`;
 }

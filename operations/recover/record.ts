@@ -1,24 +1,14 @@
 /** What the record of an interrupted recovery still means. Pure. */
-import { DAY_MS } from "../../base/wait";
+import { pvcTitle } from "../../clients/kube/volumes";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { OpenRecovery } from "./claimFacts";
 
-/** After this time, a volume of an abandoned recovery may have new data that matters. */
-const RECORD_VALID_MS = 3 * DAY_MS;
-
-export const isRecordRecent = ({ since }: RecoveryRecord, now: number): boolean =>
-  now - Date.parse(since) < RECORD_VALID_MS;
-
-/** Until the machines are back, no claim has a new volume. So a fresh plan is the better one. */
-export function judgeOpenRecovery(
-  record: RecoveryRecord,
-  hasLostMachines: boolean,
-  now: number,
-): OpenRecovery {
-  return {
-    state: isRecordRecent(record, now) && !hasLostMachines ? "continued" : "outdated",
-    since: Date.parse(record.since),
-    isClusterReplaced: record.isClusterReplaced,
-    steps: record.claims,
-  };
+/** Takes no source from the record: no PVC has begun to get one, so a new plan is the better one. */
+export function toOpenRecovery(record: RecoveryRecord): OpenRecovery {
+  const { since, isClusterReplaced, owed, claims } = record;
+  const unheld = [
+    ...owed.filter(({ source }) => source.kind !== "empty").map(({ claim }) => pvcTitle(claim)),
+    ...claims.filter(({ action }) => action !== "empty").map(({ claim }) => claim),
+  ];
+  return { since: Date.parse(since), isClusterReplaced, unheld };
 }

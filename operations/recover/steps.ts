@@ -2,17 +2,16 @@
  * Carries out the plan of a recovery. Each step can be repeated: after an interruption, the command
  * plans again, and takes what is left.
  *
- * 1. It writes the steps for the PVCs to each host. Later, an empty volume would look like
- *    surviving data, so a repeated run reads them there.
+ * 1. It writes to each host what the PVCs are owed. That moves to the cluster as soon as an API
+ *    answers, and before any kubelet starts. From then on, the pods of these PVCs wait.
  * 2. It takes what is lost out of the state. An `up` would remove that last.
  * 3. For a lost cluster, one run of Pulumi creates only the VMs, and the steps of `restore` follow.
  * 4. It deletes the lost nodes and their pods, which Kubernetes would do five minutes later.
- * 5. An ordinary `up` lets the members join. Then the steps of `pvc restore` follow.
+ * 5. An ordinary `up` lets the members join. Then each namespace gets its data.
  * 6. It backs up the cluster and the PVCs. Until then, no backup knows the new volumes.
  */
 import { endsInTime } from "../../base/wait";
 import { ownCommand } from "../../contract/commands";
-import { recoveryRecord } from "../../contract/recovery";
 import type { RecoveryRecord } from "../../contract/recovery";
 import { removeRecoveryRecord, writeRecoveryRecord } from "../../observation/recoveryRecord";
 import { awaitApps } from "../ending/watch";
@@ -22,9 +21,13 @@ import { withSiteHosts } from "../stack/siteHosts";
 import type { SiteAccess } from "../stack/siteHosts";
 import { asFault } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
-import { isClaimStep } from "./claimFacts";
-import type { ClaimFate } from "./claimFacts";
-import { findDataLeftOnDisks, findDataStillMissing, giveClaimsTheirData } from "./claimSteps";
+import {
+  findDataLeftOnDisks,
+  findDataStillMissing,
+  forgetUnmadeClaims,
+  giveClaimsTheirData,
+  holdClaims,
+} from "./claimSteps";
 import {
   clearLostMembers,
   removeLossesFromState,
@@ -32,9 +35,9 @@ import {
   startMachines,
 } from "./clusterSteps";
 import { makeFinalBackups } from "./finalBackups";
-import { vmsWithoutDisks } from "./plan";
+import { hasLostMachines, vmsWithoutDisks } from "./plan";
 import type { RecoveryPlan } from "./plan";
-import { isRecordRecent } from "./record";
+import { listPlannedData } from "./plannedData";
 import { runRecoveryUp } from "./runs";
 import type { Recovery } from "./runs";
 import { giveUpLostImages, markJudgedVms, markReplacedVms, setAbandonedVmsAside } from "./vmSteps";
@@ -62,14 +65,16 @@ export async function carryOutRecovery(
     await replaceCluster(recovery);
   }
   await clearLostMembers(recovery);
+  await holdClaims(recovery);
   await deployWithoutData(recovery);
   await markReplacedVms(recovery);
-  const failed = await giveClaimsTheirData(recovery);
-  const missing = await findDataStillMissing(recovery, failed);
-  const areAppsReady = missing.claims.length === 0 && (await awaitAllApps(recovery));
+  const given = await giveClaimsTheirData(recovery);
+  const areAppsReady = given.waiting.length === 0 && (await awaitAllApps(recovery));
+  if (areAppsReady) await forgetUnmadeClaims(recovery);
+  const missing = await findDataStillMissing(recovery, given);
   const onDisks = await findDataLeftOnDisks(recovery);
   const withoutBackup = await backUpAgain(recovery, missing.claims);
-  const unsettled = await deployUntilSettled(recovery);
+  const unsettled = await deployUntilSettled(recovery, missing.claims.length > 0);
   await recordEnd(recovery);
 
   return {
@@ -81,18 +86,17 @@ export async function carryOutRecovery(
 function buildRecord(plan: RecoveryPlan): RecoveryRecord {
   const { survey, losses, claims, record, facts } = plan;
   const seconds = Math.min(...survey.hosts.map(({ clockSeconds }) => clockSeconds));
-  const continues = facts.recovery?.state === "continued";
-  // The consent to Flux's deletions ends with the validity of the record.
-  const wasReplaced = record?.isClusterReplaced === true && isRecordRecent(record, Date.now());
-  return recoveryRecord.parse({
+  const continues = record !== undefined && !hasLostMachines(survey, losses);
+  return {
     version: 1,
-    since: continues && record ? record.since : new Date(seconds * 1000).toISOString(),
-    isClusterReplaced: losses.isClusterLost || wasReplaced,
+    since: continues ? record.since : new Date(seconds * 1000).toISOString(),
+    isClusterReplaced: losses.isClusterLost || record?.isClusterReplaced === true,
     lostVms: [...new Set([...(record?.lostVms ?? []), ...vmsWithoutDisks(survey, losses)])],
     // A new cluster gets a new Ceph.
     isCephLost: plan.isCephLost && facts.cluster.state !== "new",
-    claims: claims.flatMap((one: ClaimFate) => (isClaimStep(one) ? one : [])),
-  } satisfies RecoveryRecord);
+    owed: listPlannedData(claims, facts),
+    claims: [],
+  };
 }
 
 /** The hosts keep the record, so that another machine can continue the recovery. */
@@ -107,7 +111,9 @@ const recordEnd = (recovery: Recovery): Promise<void> =>
  * the agent and the keys of the backups, which each restore needs.
  */
 async function deployWithoutData(recovery: Recovery): Promise<void> {
-  const areClaimsPending = recovery.plan.facts.volumes.some(({ data }) => data === "gone");
+  const { plan, record } = recovery;
+  const areClaimsPending =
+    record.owed.length > 0 || plan.facts.volumes.some(({ data }) => data === "gone");
   await runRecoveryUp(recovery, { adoptsObjects: true, areClaimsPending });
 }
 
@@ -136,10 +142,13 @@ const backUpAgain = (recovery: Recovery, waiting: readonly string[]): Promise<St
   withSiteHosts(recovery, (context) => makeFinalBackups(context, recovery.terminal, waiting));
 
 /** The first run ends the adoption of objects. Returns a fault if a second one has changes. */
-async function deployUntilSettled(recovery: Recovery): Promise<StackFinding[]> {
-  const first = await runRecoveryUp(recovery);
+async function deployUntilSettled(
+  recovery: Recovery,
+  areClaimsPending: boolean,
+): Promise<StackFinding[]> {
+  const first = await runRecoveryUp(recovery, { areClaimsPending });
   if (first === "unchanged") return [];
-  const second = await runRecoveryUp(recovery);
+  const second = await runRecoveryUp(recovery, { areClaimsPending });
   if (second === "unchanged") return [];
   const remedy = `To see them: ${ownCommand("up")}`;
   return [asFault("unfinished", "the preview", "The preview still has changes.", remedy)];

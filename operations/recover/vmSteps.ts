@@ -19,7 +19,7 @@ import {
   writeVmIdentity,
 } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
-import { lastOwnBackupSeconds } from "../backups/cluster/lines";
+import { findAbandonedPeriod } from "../backups/cluster/lines";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
 import {
@@ -44,11 +44,10 @@ export function markJudgedVms(recovery: Recovery): Promise<void> {
 }
 
 export function setAbandonedVmsAside(recovery: Recovery): Promise<void> {
-  const { survey } = recovery.plan;
+  const { survey, backup } = recovery.plan;
   return withSiteHosts(recovery, async (context) => {
     for (const vm of listAbandonedInTheWay(survey)) {
-      const until = lastOwnBackupSeconds(vm);
-      await setAbandonedVmAside(context, { ...vm, since: vm.since ?? until, until });
+      await setAbandonedVmAside(context, { ...vm, ...findAbandonedPeriod(vm, backup?.name) });
       recovery.terminal.print(`The disks of the old ${vm.name} are set aside on ${vm.host}.`);
     }
   });

@@ -19,6 +19,7 @@ import { probeLanAddresses } from "../resources/shared/lan";
 import type { VmOnHost } from "../resources/vm/identity";
 import { recordUrnPrefix } from "../resources/vm/rename";
 
+export { owePlannedData, storeDataOfRecovery } from "../resources/k0sCluster/plannedData";
 export { drawVmId } from "../resources/vm/identity";
 
 const ABANDON_SECONDS = 600;

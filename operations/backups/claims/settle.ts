@@ -60,8 +60,8 @@ export interface SettledClaim {
 }
 
 /**
- * Returns the PVCs that have got their data. Those that nobody has made yet wait on. If it throws,
- * all wait on.
+ * Returns the PVCs that have got their data. Those that nobody has made yet wait on, and so do the
+ * undecided ones. If it throws, all wait on.
  */
 export async function settleOwedData(
   work: ClaimWorkWithHosts,
@@ -74,6 +74,7 @@ export async function settleOwedData(
   // A restored volume follows the other volumes of its app, so these come first.
   const isBackup = ({ source }: OwedRecord): number => Number(source.kind === "backup");
   for (const record of held.toSorted((a, b) => isBackup(a) - isBackup(b))) {
+    if (record.source.kind === "undecided") continue;
     const isMade = (await readOwedClaim(objects, record)) !== undefined;
     if (isMade || record.source.kind === "empty") ready.push(await fill(work, record, dialog));
   }
@@ -109,6 +110,7 @@ async function fill(
       return makeVolumeForDirectory(work, record, source);
     case "volume":
     case "empty":
+    case "undecided":
       return record;
   }
 }

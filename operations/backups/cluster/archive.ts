@@ -13,8 +13,10 @@ import { UnconfirmedLoss, asError } from "../../../base/errors";
 import { startProgram } from "../../../base/process";
 import { parsePersistentVolumeList } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
+import { parseOwedDataList } from "../../../clients/owed/records";
 import { ownCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
+import type { OwedData } from "../../../contract/owedData";
 import type { BackupOrigin } from "../../../provider/commands/restore";
 import { CliError, EXIT, errorText } from "../../terminal/errors";
 import { installRemedy } from "../../terminal/programs";
@@ -25,6 +27,8 @@ const OLD_SNAPSHOT = /^pulumi-microvm\/archiving\/[^/]+\/etcd-snapshot\.db$/;
 const CONFIGURATION = "k0s.yaml";
 /** The PersistentVolumes at the time of the backup: scripts/guests/k0s-archive.sh. */
 const VOLUMES = "pki/pulumi-microvm-volumes.json";
+/** Likewise, the records of the PVCs that were owed data. */
+const OWED = "pki/pulumi-microvm-owed.json";
 const MAX_VOLUMES_BYTES = 64 * 1024 * 1024;
 /**
  * The key pairs that a backup must contain. Without them, a controller would create new ones, and
@@ -216,6 +220,8 @@ export interface VerifiedBackup extends BackupOrigin {
   sha256: string;
   /** Absent in a backup from before 0.12.0. */
   volumes?: PersistentVolume[] | undefined;
+  /** Absent in a backup of a release up to 0.18.0. */
+  owed?: OwedData[] | undefined;
 }
 
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
@@ -241,7 +247,7 @@ async function read(sealed: Sealed): Promise<Contents & Pick<VerifiedBackup, "sh
   const sha256 = await eachEntry(sealed, async (header, content) => {
     const { name, size, mtime } = header;
     if (WANTED.has(name)) contents.texts.set(name, await smallText(header, content));
-    if (name === VOLUMES && size <= MAX_VOLUMES_BYTES) {
+    if ([VOLUMES, OWED].includes(name) && size <= MAX_VOLUMES_BYTES) {
       contents.texts.set(name, (await buffer(content)).toString("utf8"));
     }
     if (isSnapshot(name)) {
@@ -289,5 +295,6 @@ function checked(contents: Contents & Pick<VerifiedBackup, "sha256">): VerifiedB
     made,
     sha256,
     volumes: unlessThrown(() => parsePersistentVolumeList(textOf(VOLUMES))),
+    owed: unlessThrown(() => parseOwedDataList(textOf(OWED))),
   };
 }

@@ -4,6 +4,7 @@
  */
 import { DAY_MS } from "../../../base/wait";
 import type { VmMark } from "../../../contract/vmMarks";
+import { isBackupName } from "../../../observation/backups";
 import { clusterBackupTime } from "../../status/findings/clusterBackups";
 import { refuseRecovery } from "../../terminal/errors";
 
@@ -38,6 +39,19 @@ const WRITE_BACK_SECONDS = 60;
 /** Later backups on its host are copies of those of the site, which has used the host again. */
 export const lastOwnBackupSeconds = ({ lastWrite }: AbandonedController): number =>
   lastWrite + WRITE_BACK_SECONDS;
+
+/**
+ * Its own backups between these times get other names. The `chosen` one keeps its name, and so do
+ * the earlier ones, so that a repeated recovery finds it again.
+ */
+export function findAbandonedPeriod(
+  controller: AbandonedController,
+  chosen: string | undefined,
+): { since: number; until: number } {
+  const until = lastOwnBackupSeconds(controller);
+  const taken = chosen !== undefined && isBackupName(chosen) ? clusterBackupSeconds(chosen) : 0;
+  return { since: Math.max(controller.since ?? until, taken <= until ? taken : 0), until };
+}
 
 /** What the store shows of one identity. Times are seconds since the epoch. */
 interface StoredCluster {
@@ -85,53 +99,49 @@ export function separateClusterLines<T extends ClusterBackupName>(
 export function chooseClusterLine<T extends ClusterBackupName>(
   listed: readonly T[],
   abandoned: readonly AbandonedController[] = [],
-): { own: T[]; remark?: string } {
+): { own: T[]; remarks: string[] } {
   const { all, own } = separateClusterLines(listed, abandoned);
   const newest = all[0]?.name ?? "";
   const newestOwn = own[0]?.name ?? "";
-  if (newest === newestOwn) {
-    // The end of an abandoned controller can be a guess, so the owner learns of its backup too.
-    const apart = listed[0]?.name ?? "";
-    return { own, ...(apart !== newest && offerReplacedCluster(apart)), ...offerLaterCluster(all) };
-  }
+  // The end of an abandoned controller can be a guess, so the owner learns of its backup too.
+  const apart = listed[0]?.name ?? "";
+  const remarks = apart === newest ? [] : [offerReplacedCluster(apart)];
+  if (newest === newestOwn) return { own, remarks: [...remarks, ...offerLaterCluster(all)] };
   if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
     refuseRecovery(
       "the bucket has backups of two clusters: a restored one, and the one that it has replaced",
       `For the restored one, add: --backup ${newestOwn}\n  For the other: --backup ${newest}`,
     );
   }
-  return { own, ...offerReplacedCluster(newest) };
+  return { own, remarks: [...remarks, offerReplacedCluster(newest)] };
 }
 
-const offerReplacedCluster = (backup: string): { remark: string } => ({
-  remark:
-    "Passed over: newer backups of a cluster that a restore had replaced. If that cluster is " +
-    `the right one, add: --backup ${backup}`,
-});
+const offerReplacedCluster = (backup: string): string =>
+  "Passed over: newer backups of a cluster that a restore had replaced. If that cluster is " +
+  `the right one, add: --backup ${backup}`;
 
 const hasBackup = (all: readonly ClusterBackupName[], { name }: ClusterBackupName): boolean =>
   all.some((one) => one.name === name);
 
 /** Names a cluster with another UID that may have replaced that of the newest backup. */
-function offerLaterCluster(all: readonly ClusterBackupName[]): { remark?: string } {
+function offerLaterCluster(all: readonly ClusterBackupName[]): string[] {
   const clusters = listStoredClusters(all);
   const clusterOf = (backup: ClusterBackupName): StoredCluster | undefined =>
     clusters.find(({ identity }) => identity === backup.identity);
   // A host can have a copy of the newest backup, which has no identity.
   const own = all.flatMap((one) => (one.name === all[0]?.name ? (clusterOf(one) ?? []) : []))[0];
-  if (own === undefined) return {};
+  if (own === undefined) return [];
   const began = ({ first, restored }: StoredCluster): number => Math.max(first, restored);
   const later = all.find((one) => {
     const other = clusterOf(one) ?? own;
     const isLater = began(other) > began(own) || other.marked > own.marked;
     return other.uid !== own.uid && isLater;
   });
-  if (later === undefined) return {};
-  return {
-    remark:
-      "The bucket also has backups of a cluster that may have begun later. If that cluster is " +
+  if (later === undefined) return [];
+  return [
+    "The bucket also has backups of a cluster that may have begun later. If that cluster is " +
       `the right one, add: --backup ${later.name}`,
-  };
+  ];
 }
 
 /**

@@ -38,6 +38,7 @@ export interface ClusterBackupSource extends ClusterBackupName {
 export interface OpenedClusterBackup {
   sealed: Sealed;
   verified: VerifiedBackup;
+  name: string;
   place: string;
 }
 
@@ -108,8 +109,8 @@ export async function listClusterBackupsToTry(
     const fetch = (copy: string): Promise<void> => copyFile(given, copy);
     return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
   }
-  const { own, remark } = chooseClusterLine(all, abandoned);
-  if (remark !== undefined) search.remarks.push(remark);
+  const { own, remarks } = chooseClusterLine(all, abandoned);
+  search.remarks.push(...remarks);
   return own;
 }
 
@@ -155,7 +156,7 @@ export async function openNewestClusterBackup(
       const { sealed, verified } = await verifyWithAnyKey(file, wanted.identities);
       const { cluster, caFingerprint } = verified;
       const isWanted = caFingerprint === (wanted.caFingerprint ?? caFingerprint);
-      if (cluster === wanted.name && isWanted) return { sealed, verified, place };
+      if (cluster === wanted.name && isWanted) return { sealed, verified, name, place };
       search.remarks.push(`Passed over: the backups of the cluster with the CA ${caFingerprint}`);
     } catch (error) {
       const what = errorText(error).replaceAll(file, title);
@@ -172,7 +173,7 @@ export async function openNewestClusterBackup(
 export async function verifyWithAnyKey(
   file: string,
   identities: readonly string[],
-): Promise<Omit<OpenedClusterBackup, "place">> {
+): Promise<Omit<OpenedClusterBackup, "name" | "place">> {
   for (const identity of identities) {
     try {
       return { sealed: { file, identity }, verified: await verifyBackup({ file, identity }) };

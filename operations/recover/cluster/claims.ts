@@ -1,67 +1,89 @@
-/** The steps of a recovery for claims. They can be repeated. */
+/** Gives the PVCs of a recovery their data, one namespace after another, as the apps make them. */
 import { ProviderError, hasReason } from "../../../base/errors";
-import { PollAgain, endsInTime, poll, within } from "../../../base/wait";
-import { getPvc, splitPvcTitle } from "../../../clients/kube/volumes";
-import { oweData } from "../../../clients/owed/records";
+import { PollAgain, endsInTime, poll } from "../../../base/wait";
+import { getPvc, pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
+import { listOwedData } from "../../../clients/owed/records";
+import { readOwedClaim } from "../../../clients/owed/savedClaim";
 import { describeDataSource } from "../../../contract/owedData";
 import type { DataSource } from "../../../contract/owedData";
-import type { ClaimRecovery, RecoveryRecord } from "../../../contract/recovery";
-import { settleOwedData } from "../../backups/claims/settle";
-import type { SettleDialog } from "../../backups/claims/settle";
-import type { ClaimWork, ClaimWorkWithHosts } from "../../backups/claims/work";
+import type { PlannedData } from "../../../contract/recovery";
+import { refuseLosses, settleOwedData } from "../../backups/claims/settle";
+import type { ClaimWorkWithHosts } from "../../backups/claims/work";
 
-/** How long Flux may take to apply a claim in a new cluster. */
-const APPLY_SECONDS = 600;
+/** How long Flux or a StatefulSet may take to make the next PVC. */
+const APPLY_MS = 600_000;
 
-export interface ClaimRecoveryWork extends ClaimWorkWithHosts, Pick<SettleDialog, "confirmLosses"> {
-  /** Gets a line for each claim whose step has ended. */
-  onDone: (claim: string, text: string) => void;
-  onFailure: (error: ProviderError) => void;
+const FAILURES_OF_ONE_APP = ["input", "operation", "deadline", "data-loss", "unconfirmed"] as const;
+const NOT_MADE = "gets no volume: no app has made that PVC";
+
+export interface SettledNamespaces {
+  /** The PVCs that exist, and still lack their data. */
+  waiting: string[];
+  /** By namespace. All its PVCs wait on. */
+  failures: Map<string, ProviderError>;
 }
 
-export async function recoverClaims(
-  work: ClaimRecoveryWork,
-  record: RecoveryRecord,
-): Promise<void> {
-  const owed = record.claims.map((one) => ({
-    claim: splitPvcTitle(one.claim),
-    source: toSource(one),
-  }));
-  await oweData(work, owed);
-  await awaitClaims(work, record.claims);
-  for (const namespace of new Set(owed.map(({ claim }) => claim.namespace))) {
+/** Goes on after the time limit: a PVC may have left the tree since its last backup. */
+export async function settleNamespaces(
+  work: ClaimWorkWithHosts,
+  planned: readonly PlannedData[],
+  print: (line: string) => void,
+): Promise<SettledNamespaces> {
+  const { call } = work;
+  const failures = new Map<string, ProviderError>();
+  const pace = { name: "the PVCs", signal: call.signal, pauseMs: 1000, deadline: 0 };
+  const goOn = (): number => (pace.deadline = Math.min(call.deadline, Date.now() + APPLY_MS));
+  const settle = async (namespace: string): Promise<void> => {
     try {
-      const dialog = { listedPods: [], confirmLosses: work.confirmLosses };
+      const dialog = { listedPods: [], confirmLosses: refuseLosses };
       for (const { claim, source } of await settleOwedData(work, namespace, dialog)) {
-        work.onDone(claim, `has ${describeDataSource(source)}`);
+        const isMade = (await getPvc(work.objects, splitPvcTitle(claim))) !== undefined;
+        print(`${claim} ${isMade ? describeGivenData(source) : NOT_MADE}.`);
+        goOn();
       }
     } catch (error) {
-      if (!hasReason(error, "input", "operation", "deadline", "data-loss")) throw error;
-      work.onFailure(error);
+      if (!hasReason(error, ...FAILURES_OF_ONE_APP)) throw error;
+      failures.set(namespace, error);
     }
-  }
-}
-
-function toSource(step: ClaimRecovery): DataSource {
-  if (step.action === "empty") return { kind: "empty" };
-  if (step.action === "restore") return { kind: "backup", snapshot: step.snapshot };
-  return { kind: "directory", volume: step.volume, node: step.node, path: step.path };
-}
-
-/** Goes on after the time limit: a claim may have left the tree since its last backup. */
-async function awaitClaims(
-  { objects, call }: ClaimWork,
-  steps: readonly ClaimRecovery[],
-): Promise<void> {
-  const pace = { ...within(call, APPLY_SECONDS), name: "the PVCs", pauseMs: 2000 };
-  const applied = poll(pace, async () => {
-    for (const { claim, lostVolume } of steps) {
-      // If the cluster had the claim and now lacks it, Flux has deleted it.
-      if (lostVolume !== undefined || (await getPvc(objects, splitPvcTitle(claim)))) continue;
-      const waiting = `waiting until an app has made the PVC ${claim}`;
-      return new PollAgain(new ProviderError("deadline", waiting), () => call.status(waiting));
-    }
-    return undefined;
+  };
+  goOn();
+  const settled = poll(pace, async ({ count }) => {
+    const all = await listOpenClaims(work, planned);
+    const open = all.filter(
+      ({ claim, source }) => !failures.has(claim.namespace) && source.kind !== "undecided",
+    );
+    // The first pass also takes their volumes from the undecided PVCs.
+    const due = count === 1 ? all : open.filter(({ isMade }) => isMade);
+    for (const namespace of new Set(due.map(({ claim }) => claim.namespace)))
+      await settle(namespace);
+    // If the cluster had the PVC and now lacks it, Flux has deleted it.
+    const [next] = [...due, ...open.filter(({ seenVolume }) => seenVolume === undefined)];
+    if (next === undefined) return undefined;
+    const waiting = `waiting until an app has made the PVC ${pvcTitle(next.claim)}`;
+    return new PollAgain(new ProviderError("deadline", waiting), () => {
+      if (due.length === 0) call.status(waiting);
+    });
   });
-  await endsInTime(applied);
+  await endsInTime(settled);
+  const left = (await listOpenClaims(work, planned)).filter(({ isMade }) => isMade);
+  return { waiting: left.map(({ claim }) => pvcTitle(claim)), failures };
+}
+
+/** Those that are still owed their data. */
+async function listOpenClaims(
+  { objects }: ClaimWorkWithHosts,
+  planned: readonly PlannedData[],
+): Promise<(PlannedData & { isMade: boolean })[]> {
+  const open = (await listOwedData(objects)).map(async (record) => {
+    const one = planned.find(({ claim }) => pvcTitle(claim) === pvcTitle(record.claim));
+    return one ? { ...one, isMade: (await readOwedClaim(objects, record)) !== undefined } : [];
+  });
+  return (await Promise.all(open)).flat();
+}
+
+function describeGivenData(source: DataSource): string {
+  if (source.kind === "backup") return "has the data of its backup, and restic has verified it";
+  if (source.kind === "empty") return "starts empty";
+  if ("node" in source) return `has its volume on ${source.node} again`;
+  return `has ${describeDataSource(source)}`;
 }

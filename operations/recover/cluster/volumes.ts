@@ -3,18 +3,12 @@ import { vmHostName } from "../../../base/clusterConfig";
 import { localVolumeNode, observeLocalData } from "../../../clients/apps/localData";
 import type { VolumeData } from "../../../clients/apps/localData";
 import { volumeChosenAt } from "../../../clients/backups/history";
-import { isVolumeBound, pvcTitle } from "../../../clients/kube/volumes";
+import { isProvisionedName, pvcTitle } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
-import {
-  CLAIM_DATA_SINCE,
-  RESTORED_SNAPSHOT,
-  RESTORING_CLAIM,
-} from "../../../contract/claimBackups";
+import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../contract/claimBackups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { openWorkerDisks } from "../../../observation/workerDisks";
 import { isVolumeDataGone } from "../../../observation/apps";
-import { selectInterimVolumes } from "../../backups/claims/interim";
-import { isVolumeReattaching } from "../../stack/releasedVolumes";
 import { isOnCeph } from "./ceph";
 
 export interface SurveyedVolume {
@@ -31,12 +25,12 @@ export interface SurveyedVolume {
   since: number;
   /** A restore or the user has chosen its data. */
   isChosen: boolean;
-  /** A restore or a reattach has bound it, and has not ended. */
-  isBeingAttached?: boolean;
   /** The ID of the snapshot that has filled it. */
   restoredFrom?: string | undefined;
   /** Only of a local volume. */
   node?: string | undefined;
+  /** A kubelet would mount it, even if its data is lost. */
+  isMountable?: boolean;
 }
 
 export interface LostStorage {
@@ -47,7 +41,7 @@ export interface LostStorage {
   hasApi: boolean;
 }
 
-/** Judges the bound ones of these volumes by the disks of the workers. */
+/** Judges these volumes by the disks of the workers. */
 export async function surveyVolumes(
   context: Context,
   volumes: readonly PersistentVolume[],
@@ -58,10 +52,7 @@ export async function surveyVolumes(
   const disks = lost.hasApi
     ? openWorkerDisks(context, (await cluster.observe(context)).nodes)
     : { ...openWorkerDisks(context, new Map()), listVolumes: undefined };
-  const objects = lost.hasApi ? cluster.objects(context) : undefined;
-  const interim = await selectInterimVolumes(volumes, objects);
-  const bound = volumes.filter((one) => isVolumeBound(one) && !interim.includes(one));
-  const seen = await observeLocalData(bound, disks);
+  const seen = await observeLocalData(volumes, disks);
   const lostNodes = lost.vms.map((vm) => vmHostName(cluster.config, vm));
   const asksCeph = lost.hasApi && pool.names().some((host) => pool.closed(host) === "forgotten");
 
@@ -80,19 +71,21 @@ export async function surveyVolumes(
     return { data: loss ? "gone" : data };
   };
   const surveyed: SurveyedVolume[] = [];
-  for (const volume of bound) {
+  for (const volume of volumes) {
     const { metadata, spec } = volume;
     const node = localVolumeNode(volume, disks.nodes);
+    const verdict = await judge(volume, node);
     surveyed.push({
       name: metadata.name,
       uid: metadata.uid,
       node,
       since: volumeChosenAt(volume),
       isChosen: CLAIM_DATA_SINCE in metadata.annotations,
-      isBeingAttached: RESTORING_CLAIM in metadata.annotations || isVolumeReattaching(volume),
       restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
       claim: pvcTitle(spec.claimRef),
-      ...(await judge(volume, node)),
+      ...verdict,
+      // Only a provisioner makes the directory of such a volume, and only once.
+      isMountable: verdict.data !== "gone" || !spec.local || !isProvisionedName(metadata.name),
     });
   }
   return surveyed;

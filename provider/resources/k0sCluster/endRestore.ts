@@ -6,6 +6,7 @@ import { isWorker } from "../../../contract/names";
 import type { ClusterConfig } from "../../../contract/resources/config";
 import { guestOf } from "../../../observation/guests";
 import type { GuestLocation } from "../../../observation/guests";
+import { storeDataOfRecovery } from "./plannedData";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
 import type { ControllerState } from "../member/view";
@@ -41,6 +42,7 @@ export async function restartKubeletsAndEndRestore(
   kubelets: readonly GuestLocation[],
 ): Promise<Map<string, string>> {
   const { endpoint = target.address } = context.pool.cluster().config;
+  await storeDataOfRecovery(context, target.host);
   const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
   const guest = guestOf(context, target);
   await retryWhileLate(context, () => guest.endRestore(context));

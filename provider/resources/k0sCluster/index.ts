@@ -65,6 +65,7 @@ import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages } from "../member/outages";
 import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
 import { finishClusterRestore } from "./endRestore";
+import { storeDataOfRecovery } from "./plannedData";
 
 /**
  * Reads the controllers again. One that did not answer before may now show data of another cluster.
@@ -100,7 +101,9 @@ async function converge(
   const view = await lookAgain(context, wanted, recorded);
   if (recorded === undefined) refuseUnknownMembers(wanted, view);
   // If no API answers, the change of a controller may be what brings it back.
-  if (apiReady(view) !== undefined) {
+  const ready = apiReady(view);
+  if (ready !== undefined) {
+    await storeDataOfRecovery(context, ready.host);
     if (recorded !== undefined) await finishClusterStart(context, wanted, recorded, before);
     await removeDeadMembers(context, wanted, before);
   }

@@ -11,6 +11,8 @@ K0S_BACKUPS=/etc/pulumi-microvm/backups
 K0S_TEMPORARY=$RUN/archiving
 # The PersistentVolumes, so that `recover` can plan without an API. k0s archives this directory.
 K0S_VOLUMES=pki/pulumi-microvm-volumes.json
+# Likewise, the records of the PVCs that wait for their data: clients/owed/records.ts.
+K0S_OWED=pki/pulumi-microvm-owed.json
 
 # archive_k0s KEYS: makes the backup. KEYS is a file with one recipient per line. Sets
 # `archive_name`. If it fails, it sets `archive_fault` and returns false.
@@ -20,6 +22,8 @@ archive_k0s() {
   mkdir -p "$K0S_BACKUPS" "$k0s_own"
   mkdir -m 0700 "$k0s_archiving"
   ln -sT "$k0s_archiving" "$K0S_TEMPORARY"
+  run_k0s 60 kubectl get validatingadmissionpolicybindings --selector=pulumi-microvm/owed-data \
+    --output=json 2>/dev/null >"$k0s_data/$K0S_OWED" || true
   run_k0s 60 kubectl get pv --output=json 2>/dev/null >"$k0s_data/$K0S_VOLUMES" || true
   # Both programs must report success, because a failure cannot be recorded on a broken disk.
   if {
@@ -42,5 +46,6 @@ archive_k0s() {
 
 # Also removes the files of a crashed run.
 forget_archiving() {
-  rm -rf "$K0S_TEMPORARY" "$k0s_own/archiving" "$K0S_BACKUPS/.part" "${k0s_data:?}/$K0S_VOLUMES"
+  rm -rf "$K0S_TEMPORARY" "$k0s_own/archiving" "$K0S_BACKUPS/.part" "${k0s_data:?}/$K0S_VOLUMES" \
+    "${k0s_data:?}/$K0S_OWED"
 }

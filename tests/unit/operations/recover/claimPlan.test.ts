@@ -1,11 +1,14 @@
 /** What `recover` plans for a claim. model.test.ts tries whole histories. */
-import type { ClaimFacts, OpenRecovery } from "../../../../operations/recover/claimFacts";
+import type { ClaimFacts } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeClaimFate, describeUnusedData } from "../../../../operations/recover/claimText";
 import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
 import { refuseUnreadWorkers } from "../../../../operations/recover/refusals";
 import type { BackupReceipt, ClaimSnapshot } from "../../../../clients/backups/receipts";
-import type { ClaimRecovery } from "../../../../contract/recovery";
+import type { DataSource } from "../../../../contract/owedData";
+import { recoveryRecord } from "../../../../contract/recovery";
+import { listPlannedData } from "../../../../operations/recover/plannedData";
+import { toOpenRecovery } from "../../../../operations/recover/record";
 
 const claim = "shop/db";
 const dayOf = (day: number) => Date.UTC(2027, 0, day);
@@ -32,12 +35,20 @@ const withoutReceipt = (day: number, files: number) => ({
   receipt: undefined,
   content: { files, bytes: files },
 });
-const open = (state: OpenRecovery["state"], ...steps: ClaimRecovery[]) => ({
-  cluster: { state: "running" as const },
-  recovery: { state, since: dayOf(4), isClusterReplaced: true, steps },
+const RUNNING = { cluster: { state: "running" as const } };
+const owed = (source: DataSource, ready?: string) => ({
+  ...RUNNING,
+  owed: [{ claim, source, ready }],
 });
+const OWED_BACKUP = owed({ kind: "backup", snapshot: "day-2" });
+/** As 0.18.0 has left it on a host. */
+const earlierRecord = (step: object) => {
+  const claims = [{ claim, ...step }];
+  const stored = { version: 1, since: timeOf(4), isClusterReplaced: true, lostVms: [], claims };
+  return { ...RUNNING, recovery: toOpenRecovery(recoveryRecord.parse(stored)) };
+};
+const EARLIER = earlierRecord({ action: "restore", snapshot: "day-2", time: timeOf(2) });
 
-const RESTORE = { claim, action: "restore", snapshot: "day-2", time: timeOf(2) } as const;
 const ADOPT = { claim, action: "adopt", volume: "pvc-1", node: "kw1", path: "/pvc-1" } as const;
 const MAYBE_A_COPY = { doubt: "maybe a copy", other: { snapshots: [{ id: "day-3" }] } };
 const CHOSEN = { isChosen: true };
@@ -55,12 +66,15 @@ const factsWith = (facts: Partial<ClaimFacts>): ClaimFacts => ({
   isBucketUnread: false,
   directories: [],
   unreadVms: [],
+  owed: [],
+  workers: [],
+  isLocal: () => true,
   recovery: undefined,
   ...facts,
 });
 
 test.each<[string, Partial<ClaimFacts>, object]>([
-  ["is lost", {}, { action: "restore", snapshot: "day-3", lostVolume: "pvc-1" }],
+  ["is lost", {}, { action: "restore", snapshot: { id: "day-3" } }],
   ["has survived", volume("present"), { action: "keep", node: "kw1" }],
   ["was not read", volume("unknown"), { action: "unchecked" }],
   [
@@ -85,29 +99,29 @@ test.each<[string, Partial<ClaimFacts>, object]>([
   [
     "has lost its host during a backup",
     backups(backup(2, 1), backup(3, 1, { result: "incomplete" })),
-    { snapshot: "day-2", other: { snapshots: [{ id: "day-3" }] } },
+    { snapshot: { id: "day-2" }, other: { snapshots: [{ id: "day-3" }] } },
   ],
   [
     "has lost it during the first backup of a restored volume",
     backups(backup(2, 1), backup(5, 4, { result: "incomplete", accepted: true })),
-    { snapshot: "day-2", other: { snapshots: [{ id: "day-5" }] } },
+    { snapshot: { id: "day-2" }, other: { snapshots: [{ id: "day-5" }] } },
   ],
   [
     "has an empty backup of 0.10.0",
     backups(withoutReceipt(2, 3), withoutReceipt(3, 0)),
-    { snapshot: "day-2" },
+    { snapshot: { id: "day-2" } },
   ],
   [
     "has backups of an empty successor",
     backups(backup(2, 1), { ...backup(5, 4), content: { files: 0, bytes: 0 } }),
-    { snapshot: "day-2" },
+    { snapshot: { id: "day-2" } },
   ],
   [
     "was made anew, and has other data",
     backups(backup(2, 1), backup(5, 4)),
     { doubt: "two lines" },
   ],
-  ["was restored since the cluster's backup", RESTORED, { snapshot: "day-5" }],
+  ["was restored since the cluster's backup", RESTORED, { snapshot: { id: "day-5" } }],
   [
     "has that restored volume on a disk",
     { ...RESTORED, ...volume("present"), ...onDisk(4) },
@@ -117,7 +131,7 @@ test.each<[string, Partial<ClaimFacts>, object]>([
   [
     "an abandoned cluster has backed up last",
     { ...SPLIT, ...volume("gone", 4, CHOSEN) },
-    { snapshot: "day-5", other: { snapshots: [{ id: "day-6" }] } },
+    { snapshot: { id: "day-5" }, other: { snapshots: [{ id: "day-6" }] } },
   ],
   [
     "only that cluster has backed up since",
@@ -125,7 +139,7 @@ test.each<[string, Partial<ClaimFacts>, object]>([
       ...backups(backup(2, 1), backup(6, 1)),
       ...volume("gone", 4, { ...CHOSEN, restoredFrom: "day-2" }),
     },
-    { snapshot: "day-2" },
+    { snapshot: { id: "day-2" } },
   ],
   [
     "two clusters have backed up, and none knows",
@@ -141,22 +155,17 @@ test.each<[string, Partial<ClaimFacts>, object]>([
       }),
       volumes: [],
     },
-    { snapshot: "day-5" },
+    { snapshot: { id: "day-5" } },
   ],
   [
     "has a last backup that any cluster can have made",
     backups(backup(2, 1), withoutReceipt(3, 5)),
-    { snapshot: "day-3", other: { snapshots: [{ id: "day-2" }] } },
+    { snapshot: { id: "day-3" }, other: { snapshots: [{ id: "day-2" }] } },
   ],
   [
     "has survived, beside such a backup of after the cluster's",
     { ...volume("present"), ...backups(withoutReceipt(3, 5)) },
     { action: "keep", other: { snapshots: [{ id: "day-3" }] } },
-  ],
-  [
-    "an interrupted run has found lost, and whose new worker is stopped",
-    { ...open("continued", { ...RESTORE, lostVolume: "pvc-1" }), ...volume("unknown") },
-    { doubt: "disk not read" },
   ],
   ["is newer than the cluster's backup, and lost", { volumes: [] }, { action: "restore" }],
   ["is newer than that, and on a disk", { volumes: [], ...onDisk(1) }, ADOPT],
@@ -184,43 +193,78 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     { action: "deleted" },
   ],
   [
-    "has got an empty volume in an interrupted run",
-    { ...open("continued", RESTORE), ...volume("present", 5) },
-    RESTORE,
+    "is owed a backup",
+    OWED_BACKUP,
+    { snapshot: { id: "day-2" }, other: { snapshots: [{ id: "day-3" }] } },
   ],
   [
-    "that run has restored",
-    { ...open("continued", RESTORE), ...volume("present", 5, CHOSEN) },
-    { action: "keep" },
+    "is owed a backup, and has its volume",
+    { ...OWED_BACKUP, ...volume("present") },
+    { snapshot: { id: "day-2" } },
   ],
   [
-    "has got the backup of a later volume since that run",
-    { ...open("continued", { ...RESTORE, lostVolume: "pvc-1" }), ...RESTORED },
-    { snapshot: "day-5" },
+    "is owed a backup that is deleted",
+    { ...OWED_BACKUP, ...backups(backup(3, 1)) },
+    { doubt: "source lost" },
   ],
   [
-    "has got its first backup since that run, and whose cluster is down",
+    "is owed a backup without files, and whose abandoned worker has made a better one",
     {
-      ...open("continued", { claim, action: "empty", lostVolume: "pvc-1" }),
-      cluster: { state: "not read" },
+      ...EARLIER,
+      ...OWED_BACKUP,
+      ...backups({ ...backup(2, 1), content: { files: 0, bytes: 0 } }, backup(5, 4)),
+    },
+    { snapshot: { id: "day-5" } },
+  ],
+  [
+    "is owed a volume that has survived",
+    owed({ kind: "volume", volume: "pvc-7" }, "pvc-7"),
+    { action: "resume" },
+  ],
+  [
+    "is owed the lost volume of its former name",
+    {
+      ...owed({ kind: "volume", volume: "pvc-1" }),
       volumes: [],
+      snapshots: new Map([["shop/old", [backup(2, 1)]]]),
     },
-    { action: "restore" },
+    { snapshot: { id: "day-2" } },
   ],
   [
-    "was to start empty in that run, and whose backups are now not opened",
-    {
-      ...open("continued", { claim, action: "empty", lostVolume: "pvc-1" }),
-      ...NO_BACKUPS,
-      isBucketUnread: true,
-    },
-    { doubt: "backups not opened" },
+    "is owed a lost volume without a backup",
+    owed({ kind: "volume", volume: "pvc-7" }),
+    { doubt: "source lost" },
   ],
-  ["is lost again", open("continued", { ...RESTORE, lostVolume: "pvc-0" }), { snapshot: "day-3" }],
   [
-    "an abandoned recovery has left empty",
-    { ...open("outdated", RESTORE), ...volume("present", 5) },
+    "was owed a backup in the cluster's backup, and has had later ones",
+    { owed: OWED_BACKUP.owed, ...RESTORED },
+    { snapshot: { id: "day-5" } },
+  ],
+  [
+    "waits for a choice",
+    { ...owed({ kind: "undecided" }), ...volume("present") },
+    { doubt: "left open" },
+  ],
+  [
+    "waits, and whose worker is stopped",
+    { ...owed({ kind: "empty" }), ...volume("unknown") },
+    { doubt: "disk not read" },
+  ],
+  [
+    "an earlier release has let start empty",
+    { ...EARLIER, ...volume("present", 5) },
     { doubt: "two lines" },
+  ],
+  [
+    "it has let start empty, and whose backups are not opened",
+    { ...EARLIER, ...volume("present", 5), ...NO_BACKUPS, isBucketUnread: true },
+    { doubt: "started empty" },
+  ],
+  ["it has restored", { ...EARLIER, ...volume("present", 5, CHOSEN) }, { action: "keep" }],
+  [
+    "it has not reached, and no tree states",
+    { ...EARLIER, volumes: [], stated: [] },
+    { snapshot: { id: "day-3" } },
   ],
 ])("a claim that %s", (_, facts, expected) => {
   expect(planClaimsForRecovery(factsWith(facts))).toMatchObject([expected]);
@@ -233,10 +277,35 @@ function textOf(changes: Partial<ClaimFacts>) {
   return [...rows, ...describeUnusedData(claims, facts)].join("\n");
 }
 
-test("a late repeat names the directory that it no longer adopts, and no backup", () => {
-  const text = textOf({ ...open("outdated", ADOPT), ...volume("present", 5), ...onDisk(1) });
-  expect(text).toContain("reattach pvc-1 --pvc shop/db");
-  expect(text).not.toContain("pvc restore");
+test("a directory that an earlier release has not adopted is named", () => {
+  const text = textOf({ ...earlierRecord(ADOPT), ...volume("present", 5), ...onDisk(1) });
+  expect(text).toMatch(/reattach pvc-1 --pvc shop\/db[^]*present volume: .*pvc accept shop\/db/);
+});
+
+test("a volume that has started empty during the recovery does not stay as it is", () => {
+  const facts = { ...earlierRecord({ action: "empty" }), ...volume("present", 5), ...NO_BACKUPS };
+  expect(textOf(facts)).toBe("has started empty in this recovery, and keeps that volume, on kw1");
+});
+
+const TWO_LINES = volume("present", 5);
+
+test.each<[string, Partial<ClaimFacts>, string[]]>([
+  ["is lost", {}, ["backup"]],
+  ["has survived", volume("present"), []],
+  ["has no data anywhere", YOUNG, []],
+  ["may have a directory", { ...YOUNG, ...onDisk(7) }, ["undecided"]],
+  ["has two lines in a restored cluster", TWO_LINES, ["undecided"]],
+  ["has two lines, and an app that the loss has not touched", { ...TWO_LINES, ...RUNNING }, []],
+  ["is on a Ceph that is down", volume("gone", 1, { doubt: "Ceph down" }), []],
+  [
+    "was to move to a worker that has left",
+    { ...owed({ kind: "copy", node: "kw9" }), ...volume("present") },
+    ["volume"],
+  ],
+])("the pods of a claim that %s wait as they must", (_, changes, kinds) => {
+  const facts = factsWith(changes);
+  const planned = listPlannedData(planClaimsForRecovery(facts), facts);
+  expect(planned.map(({ source }) => source.kind)).toEqual(kinds);
 });
 
 describe("a claim that has got the volume of shop/old", () => {
@@ -298,7 +367,7 @@ test("the user chooses if the replaced cluster has long outlived the restored on
   const after = (name: string) => chooseClusterLine([{ name, identity: "uid" }, trial]);
   expect(after("20270106T000000Z")).toMatchObject({
     own: [trial],
-    remark: expect.stringContaining("--backup"),
+    remarks: [expect.stringContaining("--backup")],
   });
   expect(() => after("20270301T000000Z")).toThrow("two clusters");
 });
@@ -319,7 +388,7 @@ describe("a claim that the cluster has, and the tree does not state", () => {
     ["beside another release", { releases: [{ namespace: "shop", name: "web" }] }, MAYBE_EMPTY],
     [
       "in a repeated run, after Flux has deleted it",
-      { ...open("continued", { claim, action: "empty", lostVolume: "pvc-1" }), volumes: [] },
+      { ...owed({ kind: "empty" }), volumes: [] },
       MAYBE_EMPTY,
     ],
     [

@@ -2,12 +2,16 @@
 import { withoutCommandMarks } from "../../../../contract/commands";
 import {
   formatVmMarks,
+  formatVmMarksOfHost,
   makeVmIdentity,
   parseVmMarks,
   toVmMark,
 } from "../../../../contract/vmMarks";
 import type { VmIdentity } from "../../../../contract/vmMarks";
-import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
+import {
+  chooseClusterLine,
+  findAbandonedPeriod,
+} from "../../../../operations/backups/cluster/lines";
 import {
   findSiteLosses,
   leaveOutAbandonedVms,
@@ -271,11 +275,36 @@ test("the later backups of an abandoned cluster are passed over, also on its hos
 test("a backup that only the host of an abandoned controller has is named", () => {
   const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
   for (const others of [[], UNMARKED]) {
-    const { own, remark } = chooseClusterLine([onHost(16), ...others], abandoned);
+    const { own, remarks } = chooseClusterLine([onHost(16), ...others], abandoned);
     expect(own).toEqual(others);
-    expect(remark).toContain(`--backup ${backupOf(16)}`);
+    expect(remarks.join()).toContain(`--backup ${backupOf(16)}`);
   }
-  expect(chooseClusterLine([onHost(18), onHost(16)], abandoned).remark).toBeUndefined();
+  expect(chooseClusterLine([onHost(18), onHost(16)], abandoned).remarks).toEqual([]);
+});
+
+test("it is also named beside a remark about the bucket's clusters", () => {
+  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
+  const { remarks } = chooseClusterLine([onHost(16), made("uid", 12), ...TWO_UIDS], abandoned);
+  expect(remarks.map((one) => one.split("--backup ")[1])).toEqual([backupOf(16), backupOf(11)]);
+});
+
+test("if the owner takes that backup, it keeps its name for a repeated run", () => {
+  const controller = { host: "hv1", since: day(10), lastWrite: day(16) };
+  const setsAsideAfter = (chosen?: string) => findAbandonedPeriod(controller, chosen).since;
+  expect(setsAsideAfter(backupOf(15))).toBe(day(15));
+  for (const other of [undefined, "own.age", backupOf(2), backupOf(18)]) {
+    expect(setsAsideAfter(other)).toBe(day(10));
+  }
+});
+
+test("the only earlier mark stays the beginning of the VM on its host", () => {
+  const successor = toVmMark("kc1", makeVmIdentity([undefined], { vmId: "e", since: day(12) }));
+  const known = [successor, { vm: "kc1", at: day(3), host: "hv1" }];
+  const onHosts = (host: string) =>
+    parseVmMarks(formatVmMarksOfHost(known, host)).map((mark) => ({ ...mark, host }));
+  expect(onHosts("hv3")).toEqual([{ ...successor, host: "hv3" }]);
+  const [controller] = survey({ vm: EARLIER, marks: onHosts("hv1") }).judged;
+  expect(controller).toMatchObject({ name: "kc1", verdict: "abandoned", since: day(12) });
 });
 
 test("a VM of an earlier release ends at the latest mark, if its host has lost its own", () => {
@@ -305,7 +334,7 @@ test("the host of an abandoned controller vouches for no backup", () => {
 });
 
 test("a new cluster without marks is named beside later backups of the former one", () => {
-  const { remark } = chooseClusterLine([made("uid", 12), ...TWO_UIDS]);
-  expect(remark).toContain(`--backup ${backupOf(11)}`);
-  expect(chooseClusterLine(TWO_UIDS).remark).toBeUndefined();
+  const { remarks } = chooseClusterLine([made("uid", 12), ...TWO_UIDS]);
+  expect(remarks.join()).toContain(`--backup ${backupOf(11)}`);
+  expect(chooseClusterLine(TWO_UIDS).remarks).toEqual([]);
 });

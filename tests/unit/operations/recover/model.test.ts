@@ -1,12 +1,14 @@
 /**
  * Random histories of a site against the decisions of `recover`. The rules are in
- * model/siteRules.ts and model/claimRule.ts.
+ * model/siteRules.ts, model/claimRule.ts and model/appRules.ts.
  */
 import type { JudgedVm } from "../../../../observation/namesakes/verdict";
 import type { PlannedClaim } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { leaveOutAbandonedVms } from "../../../../operations/recover/losses";
+import { listPlannedData } from "../../../../operations/recover/plannedData";
 import { SOAK } from "../../../selection";
+import { DROPS_SOURCE, MIXES_RUNS, RUNS_EMPTY } from "./model/appRules";
 import { LEAVES_BACKUP, LEAVES_DIRECTORY } from "./model/claimRule";
 import { History } from "./model/history";
 import { newCounts } from "./model/recovery";
@@ -14,7 +16,11 @@ import type { Decisions, Report } from "./model/recovery";
 import { SETS_SURVIVOR_ASIDE, TAKES_ABANDONED_VM } from "./model/siteRules";
 
 const FIRST_SEED = Number(process.env["MODEL_SEED"] ?? 0) * 1_000_000;
-const REAL: Decisions = { survey: leaveOutAbandonedVms, planClaims: planClaimsForRecovery };
+const REAL: Decisions = {
+  survey: leaveOutAbandonedVms,
+  planClaims: planClaimsForRecovery,
+  planData: listPlannedData,
+};
 
 function play(seed: number, decisions: Decisions, counts = newCounts()) {
   const report: Report = { log: [], faults: [], counts };
@@ -31,6 +37,8 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
   expect(counts.setAside).toBeGreaterThan(counts.recoveries / 10);
   expect(counts.asked).toBeLessThan(counts.recoveries / 10);
   expect(counts.misled).toBeLessThan(counts.recoveries / 100);
+  expect(counts.owed).toBeGreaterThan(counts.recoveries / 20);
+  expect(counts.pairs).toBeGreaterThan(counts.recoveries / 20);
   expect(counts.named).toBeLessThan(counts.given / 5);
 }, 3_600_000);
 
@@ -48,8 +56,8 @@ const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
   planClaimsForRecovery(facts).map((one) => {
     const all = facts.snapshots.get(one.claim) ?? [];
     const newest = all.findLast(({ receipt }) => receipt?.result === "complete");
-    if (one.action !== "restore" || newest === undefined || newest.time <= one.time) return one;
-    return { ...one, snapshot: newest.id, other: { ...one.other, snapshots: [...all] } };
+    if (one.action !== "restore" || !newest || newest.time <= one.snapshot.time) return one;
+    return { ...one, snapshot: newest, other: { ...one.other, snapshots: [...all] } };
   });
 
 /** Of two namesakes, the one with the later files wins, by the clocks of their hosts. */
@@ -72,6 +80,12 @@ const neverAdopts: Decisions["planClaims"] = (facts) =>
     return { claim: one.claim, action: "undecided", doubt: "maybe a copy", other };
   });
 
+const holdsOnlyDecided: Decisions["planData"] = (claims, facts) =>
+  listPlannedData(claims, facts).filter(({ source }) => source.kind !== "undecided");
+
+const forgetsRecords: Decisions["planClaims"] = (facts) =>
+  planClaimsForRecovery({ ...facts, owed: [] });
+
 test.each<[string, Partial<Decisions>, string]>([
   [
     "takes each VM of the right name for a survivor",
@@ -81,6 +95,9 @@ test.each<[string, Partial<Decisions>, string]>([
   ["compares the times of files", { survey: comparesTimes }, SETS_SURVIVOR_ASIDE],
   ["restores the newest snapshot of any line", { planClaims: takesNewestSnapshot }, LEAVES_BACKUP],
   ["never adopts a surviving directory", { planClaims: neverAdopts }, LEAVES_DIRECTORY],
+  ["restores the newest snapshot of each claim", { planClaims: takesNewestSnapshot }, MIXES_RUNS],
+  ["lets an undecided claim start", { planData: holdsOnlyDecided }, RUNS_EMPTY],
+  ["ignores what a claim is owed", { planClaims: forgetsRecords }, DROPS_SOURCE],
 ])("the model finds a decision that %s", (_, mutation, fault) => {
   const seeds = Array.from({ length: 1000 }, (_, seed) => seed);
   const isFound = (seed: number) => play(seed, { ...REAL, ...mutation }).faults.includes(fault);

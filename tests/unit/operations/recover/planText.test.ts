@@ -44,6 +44,9 @@ function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
     isBucketUnread: false,
     directories: [],
     unreadVms: [],
+    owed: [],
+    workers: [],
+    isLocal: () => true,
     recovery: undefined,
     ...changes,
   };
@@ -60,7 +63,9 @@ function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
 
 /** The lines after those of the cluster. */
 const claimLines = (changes: Partial<ClaimFacts>, isCephLost = false) =>
-  withoutCommandMarks(planWith(changes, isCephLost)).split("later changes are lost")[1];
+  withoutCommandMarks(planWith(changes, isCephLost)).split(
+    /later changes are lost|\nIf you go on/,
+  )[1];
 
 const RESTORED_TWICE = [backup(2, 1), backup(4, 3, true), backup(6, 5, true)];
 const YOUNG_APPS = {
@@ -102,7 +107,9 @@ These directories may have an app's newest data. They stay, to be reattached aft
     If they belong to db/data-pg-1: pulumi-microvm reattach pvc-b --pvc db/data-pg-1
   kw1: /var/pvc-c, 8KiB, last write 2027-01-09 00:00 UTC, used by the pod wiki/docs-8c94dd49d-pbd27
     To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-c
-    When their PVC exists, the recovery ends with the command to reattach them.`);
+    When their PVC exists, the recovery ends with the command to reattach them.
+The pods of db/data-pg-0 wait until you choose. To let it start empty: pulumi-microvm pvc accept db/data-pg-0
+The pods of db/data-pg-1 wait until you choose. To let it start empty: pulumi-microvm pvc accept db/data-pg-1`);
 });
 
 test("a release has its row beside another young PVC of its namespace", () => {
@@ -137,8 +144,10 @@ After the recovery, you can choose other data:
 
 test("a new cluster is offered for Ceph with its cost", () => {
   expect(claimLines({}, true)).toMatch(
-    /Ceph has lost all.*\n.*empty disks.*\n.*what is in Git.*Secrets.*\nIf you.*--new-cluster$/,
+    /Ceph has lost all.*\n.*empty disks.*\n.*what is in Git.*Secrets.*\nFor a new.*--new-cluster$/,
   );
+  // The question follows.
+  expect(planWith({}, true)).toMatch(/\nIf you go on, .*the cluster comes from its backup\.$/);
 });
 
 test("a release is known by the name and the namespace that its pods get", async () => {

@@ -6,7 +6,7 @@ import { openWorkerDisks } from "../../../../observation/workerDisks";
 import { interimName } from "../../../../operations/backups/claims/interim";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeUnusedData } from "../../../../operations/recover/claimText";
-import { surveyVolumes } from "../../../../operations/recover/cluster/volumes";
+import { surveyKnownVolumes } from "../../../../operations/recover/observeClaims";
 import { MEMBERS, VOLUMES, clusterWith, onNodes, volume } from "../../clients/apps/objects";
 
 jest.mock("../../../../observation/apps");
@@ -16,11 +16,12 @@ const INTERIM = interimName({ namespace: "shop", name: "data" }).name;
 const MARK = { "pulumi-microvm/restoring": "shop/data" };
 
 /** `annotations`: of each PVC. Undefined: no API answers, and the volumes are a backup's. */
-async function survey(
+async function surveyAll(
   volumes: { spec: object }[],
   annotations?: object,
   disks = {},
   isCephLost = false,
+  records: object[] = [],
 ) {
   const { api, objects } = clusterWith({ [VOLUMES]: volumes });
   for (const name of [INTERIM, "restore-1798980000"]) {
@@ -34,8 +35,31 @@ async function survey(
     pool: { cluster: () => cluster, names: () => ["hv2"], closed: () => "forgotten" },
   };
   const lost = { vms: [], isCephLost, hasApi: annotations !== undefined };
-  return surveyVolumes(context, await listPersistentVolumes(objects), lost);
+  const known = { volumes: await listPersistentVolumes(objects), records };
+  return surveyKnownVolumes(context, {}, known, lost);
 }
+
+const survey = async (...args: Parameters<typeof surveyAll>) => (await surveyAll(...args)).surveyed;
+
+test.each([
+  ["has survived", true, "pvc-new"],
+  ["is lost", false, undefined],
+])("an owed PVC has its former volume, and a filled one that %s", async (_, exists, ready) => {
+  const released = (name: string) => ({
+    ...volume("data", { ...onNodes("kw1"), local: { path: `/${name}` } }),
+    metadata: { name },
+    status: { phase: "Released" },
+  });
+  const findPaths = () => Promise.resolve(new Map([["/pvc-new", exists]]));
+  const disks = { members: MEMBERS, closed: () => undefined, findPaths };
+  const claim = { namespace: "shop", name: "data" };
+  const record = { claim, source: { kind: "backup" }, former: "pvc-old", filled: "pvc-new" };
+  const volumes = ["pvc-old", "pvc-new", "pvc-older"].map(released);
+  expect(await surveyAll(volumes, undefined, disks, false, [record])).toMatchObject({
+    surveyed: [{ name: "pvc-old", claim: "shop/data" }],
+    owed: [{ claim: "shop/data", ready, isBegun: false }],
+  });
+});
 
 test("a volume has its UID", async () => {
   const data = { ...volume("data", {}), metadata: { name: "nas", uid: "first" } };
@@ -83,6 +107,8 @@ test.each([
     volumes: await survey([onCeph], {}, {}, isCephLost),
     directories: [],
     unreadVms: [],
+    owed: [],
+    workers: [],
     stated: [],
     snapshots: new Map(),
   };

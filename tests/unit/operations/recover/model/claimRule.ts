@@ -2,23 +2,35 @@
  * The rule for a claim: where the facts show the newest data of the real line, the plan takes it.
  * Elsewhere, it takes that data or names it. Only the texts come from the product.
  */
-import type { ClaimSnapshot } from "../../../../../clients/backups/receipts";
+import { pvcTitle } from "../../../../../clients/kube/volumes";
 import { withoutCommandMarks } from "../../../../../contract/commands";
-import type { ClaimRecovery } from "../../../../../contract/recovery";
+import type { PlannedData } from "../../../../../contract/recovery";
 import type { ClaimFacts, PlannedClaim } from "../../../../../operations/recover/claimFacts";
 import { describeClaimFate, describeUnusedData } from "../../../../../operations/recover/claimText";
 import type { Report } from "./recovery";
+import { namespaceOf } from "./world";
 import type { World } from "./world";
 
 export const LEAVES_BACKUP = "does not restore the backup that the facts show";
 export const LEAVES_DIRECTORY = "does not take the directory that the facts show";
 
-interface Case {
+export interface Case {
   world: World;
   facts: ClaimFacts;
   claims: PlannedClaim[];
-  /** The one that takes effect. */
-  step: ClaimRecovery | undefined;
+  /** What takes effect. */
+  due: PlannedData[];
+}
+
+const isOf = (claim: string) => (one: PlannedData) => pvcTitle(one.claim) === claim;
+
+/** The volume or the snapshot that the claim has after the recovery. Empty if it has neither. */
+export function findResult(claim: string, { world, due }: Case): string {
+  const { bound, waits } = world.cluster;
+  const { source } = due.find(isOf(claim)) ?? waits.get(claim) ?? {};
+  if (source === undefined) return bound.get(claim)?.name ?? "";
+  if (source.kind === "backup") return source.snapshot;
+  return "volume" in source ? source.volume : "";
 }
 
 /** A directory or a snapshot. */
@@ -32,15 +44,16 @@ interface Copy {
 
 /** Returns the volume or the snapshot that the owner must choose afterwards, if there is one. */
 export function judgeClaim(claim: string, one: Case, report: Report): string | undefined {
-  const { world, step } = one;
+  const { world } = one;
   const copies: Copy[] = [
     ...world.directories().map((each) => ({ ...each, id: each.volume })),
     ...(world.snapshots.get(claim) ?? []),
   ];
-  let source = step ? "" : world.cluster.bound.get(claim)?.name;
-  if (step?.action === "adopt") source = step.volume;
-  if (step?.action === "restore") source = step.snapshot;
+  const source = findResult(claim, one);
   const result = copies.find(({ id }) => id === source)?.writes ?? [];
+  if (source !== "" && !copies.some(({ id }) => id === source) && one.due.some(isOf(claim))) {
+    report.faults.push("gives a claim data that is not there");
+  }
 
   let named: string | undefined;
   const lines = [...(world.owed.get(claim)?.values() ?? [])];
@@ -52,7 +65,7 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
     const holders = copies.filter(({ writes }) => writes.includes(newest));
     // An app that has written to two volumes has two real lines.
     const shown = lines.length === 1 ? findShownCopy(claim, one.facts) : undefined;
-    const missed = holders.find(({ id }) => id === shown);
+    const missed = holders.find(({ id }) => id === shown && !lacksOtherHalf(id, claim, one));
     named = holders.find((copy) => isNamed(claim, copy, one))?.id;
     if (missed === undefined && named !== undefined) continue;
     if (holders.every(({ id }) => looksOld(id, claim, one.facts))) continue;
@@ -62,6 +75,18 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
     report.log.push(describeCase(claim, holders, one));
   }
   return named;
+}
+
+/** Whether another claim of the app gets a backup of another run. appRules.ts judges that. */
+function lacksOtherHalf(id: string, claim: string, { world, facts, claims }: Case): boolean {
+  const run = world.snapshots.get(claim)?.find((one) => one.id === id)?.run;
+  const isRecorded = facts.snapshots.get(claim)?.some((one) => one.id === id && one.receipt?.run);
+  return claims.some((other) => {
+    if (other.action !== "restore" || other.claim === claim || run === undefined) return false;
+    if (namespaceOf(other.claim) !== namespaceOf(claim)) return false;
+    const taken = world.snapshots.get(other.claim)?.find((one) => one.id === other.snapshot.id);
+    return !isRecorded || taken?.run !== run;
+  });
 }
 
 /** Without a receipt, such a snapshot looks like an old one of the volume that the cluster has. */
@@ -75,9 +100,9 @@ function looksOld(id: string, claim: string, { cluster, snapshots }: ClaimFacts)
  * The claim gets a backup of a volume that the owner has chosen after this snapshot. The facts are
  * those of any restore, also if a recovery has lost that choice, and its host has returned.
  */
-function looksReplaced(id: string, claim: string, { facts, step }: Case): boolean {
-  const all = facts.snapshots.get(claim) ?? [];
-  const taken = all.find((one) => step?.action === "restore" && one.id === step.snapshot)?.receipt;
+function looksReplaced(id: string, claim: string, judged: Case): boolean {
+  const all = judged.facts.snapshots.get(claim) ?? [];
+  const taken = all.find((one) => one.id === findResult(claim, judged))?.receipt;
   const time = all.find((one) => one.id === id)?.time ?? "";
   return taken?.accepted === true && Date.parse(time) < Date.parse(taken.since ?? "");
 }
@@ -88,6 +113,7 @@ function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): 
     ...(facts.snapshots.get(claim) ?? []),
     ...facts.directories,
     facts.recovery,
+    ...facts.owed,
     claims.find((one) => one.claim === claim),
   ];
   const where = `${claim} has its newest data in ${holders.map(({ id }) => id).join()}`;
@@ -102,12 +128,14 @@ function isNamed(claim: string, { id, node }: Copy, { facts, claims }: Case): bo
   const text = withoutCommandMarks(describeUnusedData(claims, facts).join("\n"));
   if (text.includes("Only the running cluster can tell")) return true;
   const bound = facts.volumes.find((one) => one.claim === claim);
-  const isKnownLost = facts.recovery?.steps.some(({ lostVolume }) => lostVolume === bound?.name);
-  if (bound?.data === "unknown" && !isKnownLost && fate.includes("was not checked")) return true;
+  if (bound?.data === "unknown" && fate.includes("was not checked")) return true;
   if (node === undefined) {
     // The owner has added --skip-unreadable.
     if (facts.isBucketUnread) return true;
     return RegExp(`pvc (list|restore) (${claim}|NAMESPACE)`).test(text);
+  }
+  if (id === bound?.name && text.includes(`present volume: pulumi-microvm pvc accept ${claim}`)) {
+    return true;
   }
   return RegExp(`reattach ${id} |/${id}\\b[^]*reattach|disks of .*${node}.* not read`).test(text);
 }
@@ -126,7 +154,9 @@ interface Sighting {
 function findShownCopy(claim: string, facts: ClaimFacts): string | undefined {
   const bound = facts.volumes.find((one) => one.claim === claim);
   const volume = findShownVolume(claim, facts);
-  if (volume === undefined) return undefined;
+  // A claim that is owed data keeps its source. appRules.ts judges that.
+  const isOwed = facts.owed.some((one) => one.claim === claim);
+  if (volume === undefined || isOwed) return undefined;
   const isBound = bound?.name === volume;
   if (isBound && bound.data !== "gone") return volume;
   if (facts.directories.some((one) => one.volume === volume)) return volume;
@@ -138,13 +168,6 @@ function findShownCopy(claim: string, facts: ClaimFacts): string | undefined {
   );
   // Without a receipt, it can be of any volume that the claim has had.
   if (last && !last.receipt) return undefined;
-  // An open recovery has found the volume lost, so a later backup is that of an abandoned cluster.
-  const step = facts.recovery?.steps.find((one) => one.claim === claim);
-  if (step?.action === "restore" && last !== undefined && last.id !== step.snapshot) {
-    const isOfVolume = ({ id, receipt }: ClaimSnapshot) =>
-      id === step.snapshot && (receipt?.volume ?? volume) === volume;
-    if (step.lostVolume === volume || all.some(isOfVolume)) return undefined;
-  }
   return last?.id ?? (isBound ? bound.restoredFrom : undefined);
 }
 
@@ -172,9 +195,7 @@ function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
     snapshots.some((one) => one.receipt?.volume !== last.volume && one.content?.files !== 0) ||
     facts.directories.some(({ volume, isEmpty }) => isOther(volume) && !isEmpty) ||
     (isOther(bound?.name) && bound?.data !== "gone");
-  const isAwaited = recovery?.steps.some(
-    (one) => one.claim === claim && last.since >= recovery.since,
-  );
+  const isAwaited = recovery?.unheld.includes(claim) && last.since >= recovery.since;
   if (!hasOtherData && !isAwaited) return last.volume;
   // A volume that nobody has chosen began empty. It is a second line beside that data, or beside
   // what an open recovery is to give the claim.

@@ -3,6 +3,7 @@ import { Dice } from "./dice";
 import { Recovery } from "./recovery";
 import type { Decisions, Report } from "./recovery";
 import { ENDINGS } from "./repository";
+import type { Ending } from "./repository";
 import { CLAIMS, NODES, World, listVms } from "./world";
 import type { Host } from "./world";
 
@@ -44,10 +45,11 @@ export class History {
     const events: [string, number, () => unknown][] = [
       ["write", 12, () => world.write(claim)],
       ["claims backup", 4, () => world.backUpClaims()],
-      ["backup of one claim", 2, () => world.backUpClaim(claim, dice.pick(ENDINGS))],
+      ["backup of one app", 2, () => this.backUpApp(claim, dice.pick(ENDINGS))],
       ["backup", 3, () => world.backUpCluster()],
       ["add or delete", 2, () => this.addOrDeleteApp(claim)],
       ["restore or reattach", 1, () => this.goBack(claim)],
+      ["the restore is continued", world.cluster.waits.has(claim) ? 2 : 0, () => this.goOn(claim)],
       ["restore of the cluster", 0.3, () => this.restoreInPlace()],
       ["move", isOpen ? 0 : 1, () => this.moveVm()],
       ["upgrade", world.hasEarlierRelease ? 0.5 : 0, () => this.upgrade()],
@@ -58,7 +60,7 @@ export class History {
       ["files are copied", 1, () => world.copyFiles(dice.pick(world.hosts), dice.chance(0.5))],
       ["loss", 3, () => this.loseHosts()],
       ["loss of an image", world.hasEarlierRelease || isOpen ? 0 : 0.5, () => this.loseImage()],
-      ["repeat", isOpen ? 8 : 0, () => this.recover()],
+      ["repeat", isOpen ? 8 : Math.min(1, world.cluster.waits.size), () => this.recover()],
     ];
     let left = dice.random() * events.reduce((sum, [, weight]) => sum + weight, 0);
     const [name, , run] = events.find(([, weight]) => (left -= weight) < 0) ?? [];
@@ -66,8 +68,14 @@ export class History {
     run?.();
   }
 
+  private backUpApp(claim: string, ending: Ending) {
+    this.world.backUpClaims(this.world.vms, { claim, ending });
+  }
+
   private addOrDeleteApp(claim: string) {
     const { world, dice } = this;
+    // The owner ends a wait first.
+    if (world.cluster.waits.has(claim)) return;
     if (!world.git.delete(claim)) world.git.set(claim, dice.pick(NODES));
     world.reconcile(dice.chance(0.5));
     world.settle(claim);
@@ -82,7 +90,24 @@ export class History {
       .map(({ volume }) => volume);
     const snapshots = (world.snapshots.get(claim) ?? []).map(({ id }) => id);
     const id = this.dice.pickIfAny([...released, ...snapshots]);
-    if (id !== undefined) world.choose(claim, id);
+    if (id === undefined) return;
+    if (world.hasEarlierRelease || this.dice.chance(0.6)) return world.choose(claim, id);
+    this.report.log.push("  killed");
+    const isVolume = released.includes(id);
+    world.owe(claim, {
+      source: isVolume ? { kind: "volume", volume: id } : { kind: "backup", snapshot: id },
+    });
+    if (this.dice.chance(0.5)) world.fill(claim);
+  }
+
+  /** `pvc restore NAMESPACE`. */
+  private goOn(claim: string) {
+    const { world } = this;
+    if (!world.git.has(claim) || world.cluster.waits.get(claim)?.source.kind === "undecided")
+      return;
+    world.handOver(claim);
+    world.settle(claim);
+    world.write(claim, world.vms, []);
   }
 
   /** The bucket then has a later cluster, though the controller is the same. */
@@ -141,8 +166,7 @@ export class History {
     const first = dice.pick(Object.values(world.vms)).host;
     const lost = world.openHosts.filter((host) => host === first || dice.chance(0.1));
     for (const { claim, node } of world.cluster.bound.values()) {
-      if (lost.includes(world.vms[node].host) && dice.chance(0.2))
-        world.backUpClaim(claim, "killed");
+      if (lost.includes(world.vms[node].host) && dice.chance(0.2)) this.backUpApp(claim, "killed");
     }
     for (const host of lost) this.lose(host);
     for (const host of former) {

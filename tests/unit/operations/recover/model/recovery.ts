@@ -3,16 +3,20 @@
  * them, and takes the steps. The owner knows the truth, and follows what the texts say.
  */
 import { withoutCommandMarks } from "../../../../../contract/commands";
-import type { ClaimRecovery } from "../../../../../contract/recovery";
-import { formatVmMarks, parseVmMarks, toVmMark } from "../../../../../contract/vmMarks";
+import { pvcTitle } from "../../../../../clients/kube/volumes";
+import type { PlannedData } from "../../../../../contract/recovery";
+import {
+  formatVmMarks,
+  formatVmMarksOfHost,
+  parseVmMarks,
+  toVmMark,
+} from "../../../../../contract/vmMarks";
 import {
   chooseClusterLine,
-  lastOwnBackupSeconds,
+  findAbandonedPeriod,
 } from "../../../../../operations/backups/cluster/lines";
-import { isClaimStep } from "../../../../../operations/recover/claimFacts";
 import type {
   ClaimFacts,
-  ClaimFate,
   ClusterKnowledge,
   PlannedClaim,
 } from "../../../../../operations/recover/claimFacts";
@@ -27,24 +31,26 @@ import {
 } from "../../../../../operations/recover/losses";
 import type { SiteLosses, SiteReading, SiteSurvey } from "../../../../../operations/recover/losses";
 import { hasLostMachines, vmsWithoutDisks } from "../../../../../operations/recover/plan";
-import { isRecordRecent, judgeOpenRecovery } from "../../../../../operations/recover/record";
+import { toOpenRecovery } from "../../../../../operations/recover/record";
 import { refuseUnreadWorkers } from "../../../../../operations/recover/refusals";
 import { isAsRecorded } from "../../../../../operations/recover/site";
 import { describeJudgedVms } from "../../../../../operations/recover/vmText";
 import type { OwnerChoices } from "../../../../../operations/recover/vmText";
 import { CliError } from "../../../../../operations/terminal/errors";
+import { judgeHalves, judgeOwedSources, judgeStarts } from "./appRules";
 import { judgeClaim } from "./claimRule";
 import type { Dice } from "./dice";
 import { findWantedBackup, judgeClusterBackup, judgeSurvivors, judgeVerdicts } from "./siteRules";
 import { listClusterBackups, readClaims, readSite, seconds } from "./view";
 import type { ListedBackup, View } from "./view";
-import { NODES, VMS, iso, listVms } from "./world";
+import { NODES, VMS, iso, listVms, namespaceOf } from "./world";
 import type { ClusterBackup, Host, VmName, World } from "./world";
 
-/** The two decisions that the tests mutate. */
+/** The decisions that the tests mutate. */
 export interface Decisions {
   survey(reading: SiteReading, choices: OwnerChoices): SiteSurvey;
   planClaims(facts: ClaimFacts): PlannedClaim[];
+  planData(claims: PlannedClaim[], facts: ClaimFacts): PlannedData[];
 }
 
 export const newCounts = () => ({
@@ -58,6 +64,9 @@ export const newCounts = () => ({
   /** Claims that got their newest data, and those for which the plan only named it. */
   given: 0,
   named: 0,
+  /** Claims that a plan has found owed, and apps with two claims that got backups. */
+  owed: 0,
+  pairs: 0,
 });
 
 export interface Report {
@@ -74,6 +83,11 @@ interface MachinePlan {
 }
 
 const namedVms = (text: string) => VMS.filter((name) => text.split(/[^\w/]/).includes(name));
+
+const toEarlierStep = ({ claim, source }: PlannedData) => ({
+  claim: pvcTitle(claim),
+  action: source.kind === "empty" ? "empty" : "restore",
+});
 
 const describeBackup = ({ name, host, identity, backup }: ListedBackup) =>
   `    ${name} ${host ?? identity ?? ""} ${backup.cluster.marks} ${backup.isReal ? "real" : "old"}`;
@@ -154,7 +168,7 @@ export class Recovery {
       Object.assign(vm ?? {}, { identity, born: world.births.get(identity.vmId) });
     }
     for (const host of written.length < kept.length ? [] : reached(world.openHosts)) {
-      host.marks = formatVmMarks(marks);
+      host.marks = formatVmMarksOfHost(marks, host.name);
     }
     if (isKilled) this.report.log.push("  killed between two marks");
     return isKilled;
@@ -256,14 +270,15 @@ export class Recovery {
     const ca =
       survey.members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint ?? view.state?.uid;
     try {
-      const { own, remark } = chooseClusterLine(listed, listAbandonedControllers(survey));
+      const { own, remarks } = chooseClusterLine(listed, listAbandonedControllers(survey));
+      const remark = remarks.join("\n");
       const chosen = own.find(({ backup }) => backup.cluster.uid === (ca ?? backup.cluster.uid));
       // An old state pins a former CA, and the plan names the backups of the other one.
       if (ca === undefined || ca === this.world.cluster.uid) {
         report.log.push(`  takes ${chosen?.name ?? "none"}`);
         report.faults.push(...judgeClusterBackup(view, chosen?.backup, remark));
         if (report.faults.length > 0) report.log.push(...listed.map(describeBackup));
-        if (!wanted || chosen?.backup === wanted || !remark?.includes(wanted.name)) {
+        if (!wanted || chosen?.backup === wanted || !remark.includes(wanted.name)) {
           return chosen?.backup;
         }
       }
@@ -279,10 +294,13 @@ export class Recovery {
     const { world, view } = this;
     // As microvm-abandon.sh.
     for (const old of listAbandonedInTheWay(survey).filter(({ name }) => name === "kc1")) {
-      const until = lastOwnBackupSeconds(old);
+      const { since, until } = findAbandonedPeriod(old, backup?.name);
       view.places.kc1.backups = view.places.kc1.backups.filter(
-        ({ made }) => seconds(made) <= (old.since ?? until) || seconds(made) > until,
+        ({ made }) => seconds(made) <= since || seconds(made) > until,
       );
+    }
+    if (backup !== undefined && !listClusterBackups(view).some((one) => one.backup === backup)) {
+      this.report.faults.push("sets the chosen backup aside");
     }
     const lost = VMS.filter((one) => !this.survives(one));
     if (world.hasEarlierRelease && world.hasEarlierMarks) {
@@ -318,49 +336,108 @@ export class Recovery {
     const { world, dice, report } = this;
     const { survey, losses } = plan;
     const open = world.openHosts.find(({ record }) => record)?.record;
-    const recovery = open && judgeOpenRecovery(open, hasLostMachines(survey, losses), world.now);
-    const { facts, claims } = this.planClaims(plan, { cluster, recovery });
-    const planned = claims.flatMap((one: ClaimFate) => (isClaimStep(one) ? one : []));
-    const since = recovery?.state === "continued" ? recovery.since : began;
-    const wasReplaced = open?.isClusterReplaced === true && isRecordRecent(open, world.now);
+    const { facts, claims } = this.planClaims(plan, {
+      cluster,
+      recovery: open && toOpenRecovery(open),
+    });
+    const planned = this.decisions.planData(claims, facts);
+    // It has held no pod, and has kept its steps on the hosts.
+    const isEarlier = world.hasEarlierRelease;
+    const steps = planned.filter(({ source }) => source.kind !== "undecided").map(toEarlierStep);
     for (const host of world.openHosts) {
-      const isClusterReplaced = losses.isClusterLost || wasReplaced;
       host.record = {
         version: 1,
-        since: iso(since),
-        isClusterReplaced,
+        since: open && !hasLostMachines(survey, losses) ? open.since : iso(began),
+        isClusterReplaced: losses.isClusterLost || open?.isClusterReplaced === true,
         lostVms: [],
-        claims: planned,
+        owed: isEarlier ? [] : planned,
+        claims: isEarlier ? steps : [],
       };
     }
-    this.deploy(plan);
-    const steps = planned.filter((step) => this.takesEffect(step, since));
+    const empty = this.deploy(plan);
+    const due = planned.filter((one) => this.isDue(one, cluster));
     report.log.push(
-      `  ${cluster.state}: ${steps.map((one) => `${one.action} ${one.claim}`).join()}`,
+      `  ${cluster.state}: ${due.map((one) => `${one.source.kind} ${pvcTitle(one.claim)}`).join()}`,
     );
-    const named = [...world.git.keys()].map((claim) => {
-      const step = steps.find((one) => one.claim === claim);
-      return { claim, id: judgeClaim(claim, { world, facts, claims, step }, report) };
-    });
+    const judged = { world, facts, claims, due };
+    if (!isEarlier) report.faults.push(...judgeStarts(judged, empty));
+    report.faults.push(...judgeOwedSources(judged, report), ...judgeHalves(judged, report));
+    const named = [...world.git.keys()].map((claim) => ({
+      claim,
+      id: judgeClaim(claim, judged, report),
+    }));
 
     // The timers of the workers do not wait for the restores.
     if (dice.chance(0.2)) world.backUpClaims();
     const isInterrupted = dice.chance(0.2);
     this.markReplacedVms(isInterrupted);
-    for (const step of steps.filter(() => !isInterrupted || dice.chance(0.5))) {
-      if (step.action === "empty") world.provision(step.claim, false);
-      else world.give(step.claim, step.action === "adopt" ? step.volume : step.snapshot);
-      world.settle(step.claim);
-    }
+    if (isEarlier) this.takeEarlierSteps(due, empty, isInterrupted);
+    else this.settleNamespaces(due, isInterrupted);
     if (isInterrupted) return void report.log.push("  interrupted");
     for (const host of world.openHosts) host.record = undefined;
     if (dice.chance(0.9)) world.backUpCluster();
     if (dice.chance(0.9)) world.backUpClaims();
-    for (const { claim, id } of named) {
-      if (id !== undefined) world.choose(claim, id);
-      else if (world.dataOf(claim) === undefined) world.provision(claim, true);
-      world.settle(claim);
+    for (const { claim, id } of named) this.letOwnerChoose(claim, id);
+  }
+
+  /** As `confirmLosses` of operations/recover/claimSteps.ts. */
+  private isDue(planned: PlannedData, { state }: ClusterKnowledge) {
+    const claim = pvcTitle(planned.claim);
+    const wait = this.world.cluster.waits.get(claim);
+    if (state !== "not read") return true;
+    if (wait !== undefined) return JSON.stringify(wait.source) === JSON.stringify(planned.source);
+    return this.world.dataOf(claim) === undefined;
+  }
+
+  /** A kill can come before each namespace, and after each volume. An app writes when it starts. */
+  private settleNamespaces(due: readonly PlannedData[], isInterrupted: boolean) {
+    const { world, dice } = this;
+    const isReached = () => !isInterrupted || dice.chance(0.5);
+    for (const one of due) world.owe(pvcTitle(one.claim), one);
+    const made = due
+      .filter(({ claim, source }) => source.kind !== "undecided" && world.git.has(pvcTitle(claim)))
+      .map(({ claim }) => pvcTitle(claim));
+    for (const namespace of new Set(made.map(namespaceOf))) {
+      const own = made.filter((claim) => namespaceOf(claim) === namespace);
+      for (const claim of own.filter(isReached)) world.fill(claim);
+      for (const claim of isReached() ? own : []) {
+        world.handOver(claim);
+        world.settle(claim);
+        if (dice.chance(0.5)) world.write(claim);
+      }
     }
+    if (isInterrupted) return;
+    for (const { claim } of due) {
+      if (!world.git.has(pvcTitle(claim))) world.cluster.waits.delete(pvcTitle(claim));
+    }
+  }
+
+  private takeEarlierSteps(due: readonly PlannedData[], empty: string[], isInterrupted: boolean) {
+    const { world, dice } = this;
+    for (const one of due.filter(({ source }) => source.kind !== "undecided")) {
+      const claim = pvcTitle(one.claim);
+      if (!world.git.has(claim)) continue;
+      if (!isInterrupted || dice.chance(0.5)) {
+        world.owe(claim, one);
+        world.handOver(claim);
+        world.settle(claim);
+      } else if (empty.includes(claim) && one.source.kind !== "empty") {
+        world.startedEmpty.add(world.cluster.bound.get(claim)?.name ?? "");
+      }
+    }
+  }
+
+  /** `id`: the data that the plan has named. The owner can also leave a claim waiting. */
+  private letOwnerChoose(claim: string, id: string | undefined) {
+    const { world } = this;
+    const wait = world.cluster.waits.get(claim);
+    if (wait !== undefined && this.dice.chance(0.3)) return;
+    const kept = world.directories().find(({ volume }) => volume === wait?.former?.name)?.volume;
+    const chosen = id ?? kept;
+    if (chosen !== undefined) world.choose(claim, chosen);
+    else if (world.dataOf(claim) === undefined) world.provision(claim, true);
+    world.startedEmpty.delete(world.cluster.bound.get(claim)?.name ?? "");
+    world.settle(claim);
   }
 
   /** The state forgets what `removeLossesFromState` removes, and `up` adds what it then lacks. */
@@ -371,22 +448,25 @@ export class Recovery {
       ([name, { host }]) => !replaced.includes(name) && !losses.reinstalled.includes(host),
     );
     this.world.deploy(state && { ...state, vms: Object.fromEntries(stays) });
-    this.world.reconcile();
+    const empty = this.world.reconcile();
     // The present release recovers only after `backup setup`.
     if (!this.world.hasEarlierRelease) this.world.cluster.backups = "agent";
+    return empty;
   }
 
   /** As in operations/recover/vmSteps.ts. A kill can leave out any host, and the cluster. */
   private markReplacedVms(isInterrupted: boolean) {
     const { cluster, openHosts, vms } = this.world;
     const marks = [
-      ...openHosts.flatMap((host) => parseVmMarks(host.marks)),
+      ...openHosts.flatMap(({ name: host, marks: text }) =>
+        parseVmMarks(text).map((mark) => ({ ...mark, host })),
+      ),
       ...Object.values(vms).flatMap(({ name, identity }) =>
         identity?.generation ? toVmMark(name, identity) : [],
       ),
     ];
     const reached = openHosts.filter(() => !isInterrupted || this.dice.chance(0.7));
-    for (const host of reached) host.marks = formatVmMarks(marks);
+    for (const host of reached) host.marks = formatVmMarksOfHost(marks, host.name);
     if (reached.length < openHosts.length || (isInterrupted && this.dice.chance(0.3))) return;
     cluster.marks = formatVmMarks([...parseVmMarks(cluster.marks), ...marks]);
     for (const { vm, at, identity } of marks) {
@@ -394,18 +474,5 @@ export class Recovery {
       if (cluster.isRestored && at <= seconds(cluster.began)) continue;
       Object.assign(cluster, { isRestored: true, began: at * 1000 });
     }
-  }
-
-  /** The guards of operations/recover/cluster/claims.ts. */
-  private takesEffect(step: ClaimRecovery, since: number) {
-    const bound = this.world.cluster.bound.get(step.claim);
-    if (bound === undefined) return false;
-    if (step.action === "adopt") {
-      const isThere = this.world.directories().some(({ volume }) => volume === step.volume);
-      if (!isThere) this.report.faults.push("adopts a directory that is not there");
-      return bound.name !== step.volume;
-    }
-    if (this.world.dataOf(step.claim) === undefined) return true;
-    return step.action === "restore" && !step.lostVolume && bound.since >= since && !bound.isChosen;
   }
 }

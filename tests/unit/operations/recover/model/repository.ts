@@ -10,7 +10,7 @@ import type { StoredSnapshot } from "../../../../../clients/backups/receipts";
 export const ENDINGS = ["complete", "incomplete", "killed"] as const;
 export type Ending = (typeof ENDINGS)[number];
 
-interface Attempt {
+export interface Attempt {
   claim: string;
   /** That of the volume. */
   name: string;
@@ -18,6 +18,9 @@ interface Attempt {
   isChosen: boolean;
   time: number;
   writes: number[];
+  node: string;
+  /** When its run began, and how many claims that has. Earlier releases do not record them. */
+  run: { time: number; count: number; isRecorded: boolean };
 }
 
 export interface Snapshot {
@@ -25,6 +28,8 @@ export interface Snapshot {
   volume: string;
   /** Absent if the bucket does not record it. */
   since: number | undefined;
+  run: number;
+  isWhole: boolean;
   /** Empty unless the backup is complete. */
   writes: number[];
 }
@@ -44,7 +49,12 @@ export class Repository {
 
   /** `reads`: 2 if the files have changed during the first one. */
   addAttempt(attempt: Attempt, ending: Ending | "failed", reads: number) {
-    const fields = { attempt: String(attempt.time), ...describeVolume(attempt) };
+    const { run, node, time } = attempt;
+    const id = String(run.time);
+    const ofRun = run.isRecorded
+      ? { attempt: id + node, run: id, runTime: iso(run.time), runPvcs: String(run.count), node }
+      : { attempt: String(time) };
+    const fields = { ...ofRun, ...describeVolume(attempt) };
     const path = claimPathInSnapshot(nameOf(attempt));
     if (ending !== "failed") {
       const live = this.list(attempt, path, { ...fields, read: "live" });
@@ -79,9 +89,20 @@ export class Repository {
     return id;
   }
 
-  private note({ claim, name, since, writes }: Attempt, id: string, result: Ending | undefined) {
+  private note(
+    { claim, name, since, writes, run }: Attempt,
+    id: string,
+    result: Ending | undefined,
+  ) {
     const isWhole = (result ?? "complete") === "complete";
-    const snapshot = { id, volume: name, since: result && since, writes: isWhole ? writes : [] };
+    const snapshot = {
+      id,
+      volume: name,
+      since: result && since,
+      run: run.time,
+      isWhole,
+      writes: isWhole ? writes : [],
+    };
     this.snapshots.set(claim, [...(this.snapshots.get(claim) ?? []), snapshot]);
   }
 }

@@ -116,14 +116,23 @@ export function readClaims(
   known: Pick<ClaimFacts, "cluster" | "recovery">,
 ): ClaimFacts {
   const isRead = known.cluster.state !== "not read";
-  const bound = isRead ? [...world.cluster.bound.values()] : [];
+  const waits = isRead ? [...world.cluster.waits] : [];
+  const taken = waits.flatMap(([, { former }]) => former ?? []);
+  const bound = isRead ? [...world.cluster.bound.values(), ...taken] : [];
+  const exists = (name?: string) => world.directories().some(({ volume }) => volume === name);
   const unreadVms = NODES.filter((node) => world.vms[node].stopped !== undefined);
   return {
     ...known,
     volumes: bound.map((one) => {
       if (unreadVms.includes(one.node)) return { ...one, data: "unknown" };
-      return { ...one, data: world.dataOf(one.claim) ? "present" : "gone" };
+      return { ...one, data: exists(one.name) ? "present" : "gone" };
     }),
+    owed: waits.map(([claim, { source, filled }]) => {
+      const due = source.kind === "volume" ? source.volume : filled;
+      return { claim, source, ready: exists(due) ? due : undefined };
+    }),
+    workers: NODES.map((node) => ({ node, spareBytes: Infinity, takesAnyPod: true })),
+    isLocal: () => true,
     directories: world
       .directories()
       .filter(({ node }) => !unreadVms.includes(node))

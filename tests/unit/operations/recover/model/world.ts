@@ -3,12 +3,14 @@
  * controller and two workers on two or three hosts, a bucket, and each state that it ever had.
  * A write is a number; that of an abandoned cluster is negative. Times are milliseconds.
  */
-import type { RecoveryRecord } from "../../../../../contract/recovery";
+import { pvcTitle } from "../../../../../clients/kube/volumes";
+import type { DataSource } from "../../../../../contract/owedData";
+import type { PlannedData, RecoveryRecord } from "../../../../../contract/recovery";
 import { makeVmIdentity, parseVmMarks } from "../../../../../contract/vmMarks";
 import type { VmIdentity } from "../../../../../contract/vmMarks";
 import type { Dice } from "./dice";
 import { Repository } from "./repository";
-import type { Ending, Snapshot } from "./repository";
+import type { Attempt, Ending, Snapshot } from "./repository";
 
 export const NODES = ["kw1", "kw2"] as const;
 export const VMS = ["kc1", ...NODES] as const;
@@ -29,6 +31,13 @@ export interface Binding {
   restoredFrom?: string | undefined;
 }
 
+/** The record of an owed claim. The claim is not bound meanwhile, so its app does not run. */
+export interface Wait {
+  source: DataSource;
+  former?: Binding | undefined;
+  filled?: string | undefined;
+}
+
 export interface Cluster {
   /** It stands for the CA too. */
   uid: string;
@@ -43,6 +52,7 @@ export interface Cluster {
   bound: Map<string, Binding>;
   /** Volume -> its former claim. */
   released: Map<string, string>;
+  waits: Map<string, Wait>;
 }
 
 export interface ClusterBackup {
@@ -99,11 +109,13 @@ export interface State {
   uid: string;
 }
 
+export const namespaceOf = (claim: string) => claim.split("/")[0];
 export const iso = (time: number) => new Date(time).toISOString();
 export const copyOf = (cluster: Cluster): Cluster => ({
   ...cluster,
   bound: new Map(cluster.bound),
   released: new Map(cluster.released),
+  waits: new Map(cluster.waits),
 });
 
 export class World {
@@ -127,6 +139,8 @@ export class World {
   readonly bucket: ClusterBackup[] = [];
   /** Claim -> volume -> what the real app has last seen there. The user has not given it up. */
   readonly owed = new Map<string, Map<string, number[]>>();
+  /** The volumes that an earlier release has let start empty, and has not replaced. */
+  readonly startedEmpty = new Set<string>();
   /** The share of the backups of K8up that get no receipt. */
   private readonly withoutReceipt: number;
 
@@ -238,6 +252,7 @@ export class World {
       backups: this.hasEarlierRelease ? "early K8up" : "agent",
       bound: new Map(),
       released: new Map(),
+      waits: new Map(),
       ...(backup && copyOf(backup.cluster)),
       began: this.tick(),
       isRestored: backup !== undefined,
@@ -275,23 +290,73 @@ export class World {
     return binding && machines[binding.node]?.disk.get(binding.name);
   }
 
-  /** What Flux and the provisioner do. */
+  /** What an `up`, Flux and the provisioner do. Returns the claims that start empty. */
   reconcile(erases = false) {
+    this.storePlannedData();
     for (const [claim, { name, node }] of this.cluster.bound) {
       if (this.git.has(claim)) continue;
       this.cluster.bound.delete(claim);
       if (erases) this.vms[node].disk.delete(name);
       else this.cluster.released.set(name, claim);
     }
-    for (const claim of this.git.keys()) {
-      if (!this.cluster.bound.has(claim)) this.provision(claim, false);
+    const { bound, waits } = this.cluster;
+    const made = [...this.git.keys()].filter((claim) => !bound.has(claim) && !waits.has(claim));
+    for (const claim of made) this.provision(claim, false);
+    return made;
+  }
+
+  /** As provider/resources/k0sCluster/plannedData.ts. */
+  storePlannedData() {
+    const { bound, waits } = this.cluster;
+    const record = this.openHosts.find((host) => host.record)?.record;
+    if (record === undefined || this.vms.kc1.host.record === undefined) return;
+    for (const one of record.owed) {
+      const claim = pvcTitle(one.claim);
+      const isAsSeen = [undefined, one.seenVolume].includes(bound.get(claim)?.name);
+      if (waits.has(claim) ? one.wasOwed : isAsSeen) this.owe(claim, one);
     }
+    for (const host of this.openHosts) host.record = { ...record, owed: [] };
+  }
+
+  /** Stores the record, and takes its volume from the claim. */
+  owe(claim: string, { source, filled }: Pick<PlannedData, "source" | "filled">) {
+    const { bound, released, waits } = this.cluster;
+    const former = waits.get(claim)?.former ?? bound.get(claim);
+    waits.set(claim, { source, filled, former });
+    bound.delete(claim);
+    if (former !== undefined) released.set(former.name, claim);
+  }
+
+  /** Restores the backup that a claim is owed into a new volume. */
+  fill(claim: string) {
+    const wait = this.cluster.waits.get(claim);
+    if (wait?.source.kind !== "backup" || wait.filled !== undefined) return;
+    const { snapshot, node } = wait.source;
+    const filled = this.makeVolume(
+      NODES.find((one) => one === node) ?? this.dice.pick(NODES),
+      this.snapshots.get(claim)?.find(({ id }) => id === snapshot),
+    );
+    this.cluster.released.set(filled, claim);
+    this.cluster.waits.set(claim, { ...wait, filled });
+  }
+
+  /** Ends the wait with the data of its source. */
+  handOver(claim: string) {
+    this.fill(claim);
+    const { source, filled = "" } = this.cluster.waits.get(claim) ?? {};
+    if (source?.kind === "backup") this.bind(claim, filled, { restoredFrom: source.snapshot });
+    else if (source && "volume" in source) this.bind(claim, source.volume);
+    else this.provision(claim, false);
+  }
+
+  private makeVolume(node: Node, from?: Snapshot) {
+    const name = `pvc-${String(++this.count).padStart(4, "0")}`;
+    this.vms[node].disk.set(name, from?.writes ?? []);
+    return name;
   }
 
   provision(claim: string, isChosen: boolean, from?: Snapshot, node = this.git.get(claim)) {
-    const name = `pvc-${String(++this.count).padStart(4, "0")}`;
-    this.vms[node ?? "kw1"].disk.set(name, from?.writes ?? []);
-    this.bind(claim, name, { isChosen, restoredFrom: from?.id });
+    this.bind(claim, this.makeVolume(node ?? "kw1", from), { isChosen, restoredFrom: from?.id });
   }
 
   /** Makes the claim again with this volume, and releases its present one. */
@@ -300,6 +365,7 @@ export class World {
     const former = bound.get(claim)?.name;
     if (former !== undefined) released.set(former, claim);
     released.delete(name);
+    this.cluster.waits.delete(claim);
     const node = NODES.find((one) => this.vms[one].disk.has(name)) ?? "kw1";
     bound.set(claim, { claim, name, node, since: this.tick(), isChosen: true, ...more });
   }
@@ -333,16 +399,28 @@ export class World {
     if (isReal) this.owed.get(claim)?.set(binding.name, writes);
   }
 
-  backUpClaims(machines: Machines = this.vms) {
-    for (const claim of CLAIMS) this.backUpClaim(claim, "complete", machines);
+  /** One run. The backup of `odd.claim` ends in that way, and all others are complete. */
+  backUpClaims(machines: Machines = this.vms, odd?: { claim: string; ending: Ending }) {
+    const cluster = this.clusterOf(machines);
+    const all = CLAIMS.filter((claim) => claim !== WITHOUT_BACKUPS && cluster?.bound.has(claim));
+    const isRecorded = !this.hasEarlierRelease;
+    const time = this.tick();
+    for (const claim of all) {
+      const count = all.filter((one) => namespaceOf(one) === namespaceOf(claim)).length;
+      // An earlier release has backed up single claims.
+      const isWanted = isRecorded && namespaceOf(claim) === namespaceOf(odd?.claim ?? "");
+      if (odd !== undefined && claim !== odd.claim && !isWanted) continue;
+      const ending = claim === odd?.claim ? odd.ending : "complete";
+      this.backUpClaim(claim, ending, machines, { time, count, isRecorded });
+    }
   }
 
-  backUpClaim(claim: string, ending: Ending, machines: Machines = this.vms) {
+  private backUpClaim(claim: string, ending: Ending, machines: Machines, run: Attempt["run"]) {
     const cluster = this.clusterOf(machines);
     const binding = cluster?.bound.get(claim);
-    if (cluster === undefined || binding === undefined || claim === WITHOUT_BACKUPS) return;
+    if (cluster === undefined || binding === undefined) return;
     const writes = this.dataOf(claim, machines);
-    const attempt = { ...binding, time: this.tick(), writes: writes ?? [] };
+    const attempt = { ...binding, time: this.tick(), writes: writes ?? [], run };
     if (cluster.backups === "agent") {
       const isRefused = writes === undefined || this.isReplaced(binding);
       const reads = this.dice.pick([1, 1, 2]);
