@@ -87,7 +87,7 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData
   const { terminal, model, plan } = recovery;
   if (model.cluster === undefined) return { waiting: [], unplanned: [], failures: new Map() };
   const given = await withWork(recovery, async (work) => {
-    const { planned, unplanned } = await confirmLosses(work.call, recovery);
+    const { planned, unplanned } = await selectLostClaims(work.call, recovery);
     await owePlannedData(work, planned);
     for (const { claim, source, filled } of planned) {
       // Its worker may be lost, with a part of the backup.
@@ -105,7 +105,7 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData
 }
 
 /** A plan that could not read the cluster holds only for the claims that turn out to be lost. */
-async function confirmLosses(
+export async function selectLostClaims(
   context: Context,
   { plan, record }: Recovery,
 ): Promise<{ planned: readonly PlannedData[]; unplanned: string[] }> {

@@ -9,6 +9,7 @@ import { cluster as mockCluster } from "./claims/harness";
 import type { TestContext } from "./claims/harness";
 import { testMoves } from "./claims/moves";
 import { testPlacement } from "./claims/placement";
+import { testRecoveries } from "./claims/recoveries";
 import { testRestores } from "./claims/restores";
 
 // There is no stack, and no machine to log in to.
@@ -47,6 +48,7 @@ describe("the whole site", testWholeSite);
 describe("side by side", () => {
   testRestores();
   testWholeApps();
+  testRecoveries();
   testChoiceOfSnapshot();
   testPlacement();
   testBackups();

@@ -31,7 +31,8 @@ export async function planNamespaceChange(
 ): Promise<NamespaceChange> {
   const earlier = await listOwedData(objects, namespace);
   const continued = earlier.filter(
-    ({ claim }) => !owed.some((one) => one.claim.name === claim.name),
+    ({ claim, source }) =>
+      source.kind !== "undecided" && !owed.some((one) => one.claim.name === claim.name),
   );
   const claims = [...owed, ...continued].map(({ claim }) => claim);
   const pods = await listPodsToEnd(objects, claims);

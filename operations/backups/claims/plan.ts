@@ -131,7 +131,11 @@ async function chooseForNamespace(
   { namespace, run: wanted }: RestoreRequest,
   known: readonly KnownClaim[],
 ): Promise<Choice> {
-  if (wanted === undefined && known.some(({ owed }) => owed)) return { restores: [] };
+  if (wanted === undefined && known.some(({ owed }) => owed)) {
+    const waiting = known.flatMap(({ owed }) => owed ?? []);
+    if (waiting.every(isUndecided)) refuseUndecided(waiting[0]);
+    return { restores: [] };
+  }
   const all = await readNamespaceRuns(work, namespace);
   const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
   if ("doubt" in choice) throw chooseRunError(namespace, all, choice.doubt);
@@ -188,6 +192,7 @@ async function chooseForClaims(
     const name = { namespace: request.namespace, name: own };
     const named = await findNamedBackup(work, name, request);
     const found = known.find((one) => one.name.name === own);
+    if (!named) refuseUndecided(found?.owed);
     if (found?.owed && !named) continue;
     const { owed, volume, isDataGone } = requireProvisioned(known, name);
     const has = owed || isDataGone ? undefined : volume?.metadata.annotations[RESTORED_SNAPSHOT];
@@ -236,6 +241,19 @@ async function findBackupBeforeLoss(
   if (!("doubt" in choice)) return { from: name, snapshot: choice.snapshot, history };
   const remedy = `Run: ${ownCommand(`pvc restore ${pvcTitle(name)} --snapshot ID`)}`;
   throw chooseBackupError(name, history, choice.doubt, remedy);
+}
+
+const isUndecided = ({ source }: OwedRecord): boolean => source.kind === "undecided";
+
+function refuseUndecided(owed: OwedRecord | undefined): void {
+  if (owed === undefined || !isUndecided(owed)) return;
+  const title = pvcTitle(owed.claim);
+  throw new ProviderError(
+    "input",
+    `${title} waits for your choice of its data`,
+    `To list its backups: ${ownCommand(`pvc list ${title}`)}\n  ` +
+      `To take one: ${ownCommand(`pvc restore ${title} --snapshot ID`)}`,
+  );
 }
 
 const missingClaimError = (title: string): ProviderError =>

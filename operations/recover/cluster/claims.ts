@@ -9,6 +9,7 @@ import type { DataSource } from "../../../contract/owedData";
 import type { PlannedData } from "../../../contract/recovery";
 import { refuseLosses, settleOwedData } from "../../backups/claims/settle";
 import type { ClaimWorkWithHosts } from "../../backups/claims/work";
+import { retryTimedOutApps } from "./flux";
 
 /** How long Flux or a StatefulSet may take to make the next PVC. */
 const APPLY_MS = 600_000;
@@ -31,6 +32,8 @@ export async function settleNamespaces(
 ): Promise<SettledNamespaces> {
   const { call } = work;
   const failures = new Map<string, ProviderError>();
+  const served = new Set<string>();
+  let lastServed = "";
   const pace = { name: "the PVCs", signal: call.signal, pauseMs: 1000, deadline: 0 };
   const goOn = (): number => (pace.deadline = Math.min(call.deadline, Date.now() + APPLY_MS));
   const settle = async (namespace: string): Promise<void> => {
@@ -39,6 +42,8 @@ export async function settleNamespaces(
       for (const { claim, source } of await settleOwedData(work, namespace, dialog)) {
         const isMade = (await getPvc(work.objects, splitPvcTitle(claim))) !== undefined;
         print(`${claim} ${isMade ? describeGivenData(source) : NOT_MADE}.`);
+        served.add(namespace);
+        lastServed = new Date().toISOString();
         goOn();
       }
     } catch (error) {
@@ -56,6 +61,7 @@ export async function settleNamespaces(
     const due = count === 1 ? all : open.filter(({ isMade }) => isMade);
     for (const namespace of new Set(due.map(({ claim }) => claim.namespace)))
       await settle(namespace);
+    if (served.size > 0) await retryTimedOutApps(work.objects, served, lastServed);
     // If the cluster had the PVC and now lacks it, Flux has deleted it.
     const [next] = [...due, ...open.filter(({ seenVolume }) => seenVolume === undefined)];
     if (next === undefined) return undefined;

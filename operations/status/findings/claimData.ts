@@ -53,8 +53,9 @@ export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
       "data",
       `data of ${namespace}`,
       what.join("\n"),
-      "Unless the command that brings it still runs:",
-      continueOwedDataCommand(namespace),
+      ...(own.some(({ source }) => source.kind === "undecided")
+        ? ["To see the choices:", ownCommand("recover")]
+        : ["Unless the command that brings it still runs:", continueOwedDataCommand(namespace)]),
       "To go on with the former data instead, or else with none:",
       claimsSubcommand(
         "accept",

@@ -6,13 +6,14 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { ownCommand } from "../../../contract/commands";
+import { CLAIMS_PENDING_ENV } from "../../../contract/recovery";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
 import { readSubstitutionMask } from "../../../clients/apps/secretValues";
 import { REQUESTED_AT, commitIn, isRequested, whyUnready } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
-import { fluxTroubles } from "../../../clients/flux/health";
+import { fluxTroubles, isAtHealthCheck } from "../../../clients/flux/health";
 import { readFlux, indexFluxObjects } from "../../../clients/flux/view";
 import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
@@ -136,6 +137,7 @@ function applied(wanted: Inputs): Gate {
       refuseSuspended(wanted, objects);
       const why = pending(wanted, requestedAt, objects);
       if (why === undefined) return undefined;
+      if (isFetched(objects, requestedAt) && waitsForRecovery(wanted, objects)) return undefined;
       // The message of a failure can quote the secret variables of the tree.
       const mask = hasFailed(objects) ? await readSubstitutionMask(api, []) : String;
       refuseUnbuildable(wanted, requestedAt, objects, mask);
@@ -156,6 +158,14 @@ function podsBehind({ namespace }: Inputs): NotReadySubject[] {
   ];
 }
 
+/** `recover` gives the PVCs their data after this run, so no health check of theirs can pass. */
+function waitsForRecovery(wanted: Inputs, objects: SyncObjects): boolean {
+  const parts = fluxSyncParts(wanted, objects);
+  const root = parts.find(({ kind }) => kind === "Kustomization");
+  if (!process.env[CLAIMS_PENDING_ENV] || root === undefined) return false;
+  return isAtHealthCheck(root, indexFluxObjects(parts));
+}
+
 const hasFailed = ({ kustomization }: SyncObjects): boolean =>
   kustomization?.status.conditions.some(({ status }) => status === "False") === true;
 
@@ -166,7 +176,7 @@ function isFetched({ gitRepository }: SyncObjects, requestedAt: string): boolean
 /** Warns if Flux has applied another commit. Somebody may have pushed to the branch since. */
 function reached(context: Context, wanted: Inputs, objects: SyncObjects): State {
   const applied = commitIn(objects.kustomization?.status.lastAppliedRevision ?? "");
-  if (applied !== wanted.revision) {
+  if (applied !== wanted.revision && !waitsForRecovery(wanted, objects)) {
     context.log.warning(context.urn, `Flux has applied ${applied}, not ${wanted.revision}`);
   }
   return { status: "ready", revision: wanted.revision, writers: writersIn(wanted, objects) };

@@ -145,20 +145,11 @@ class BackupCluster {
     return { run, readAccess: async () => (await readBackupSettings(this.objects)) && access };
   }
 
-  /** Runs `pulumi-microvm WORDS`. `text` has both outputs. */
-  async run(words: readonly string[], agents: BackupAgents, api = this.api) {
-    const result = { code: 0, text: "" };
-    const write = (text: string) => void (result.text += `${withoutCommandMarks(text)}\n`);
-    const terminal: Terminal = {
-      print: write,
-      note: write,
-      paint: (_, text) => text,
-      during: (_, work) => work(),
-    };
+  makeContext(agents: BackupAgents, api = this.api) {
     const worker = { host: "hv1", role: "worker" };
     const config = { members: { [NODE]: worker, [TAINTED.node]: worker } };
     const ofPool = { request: api.request.bind(api), objects: () => this.objects, config };
-    const context = {
+    return {
       ...limits(),
       status: () => undefined,
       urn: "urn:pulumi:prod::site::microvm:index:K0sCluster::cluster",
@@ -171,6 +162,19 @@ class BackupCluster {
       // A command keeps its list of the bucket with its agents.
       agents: { ...agents },
     };
+  }
+
+  /** Runs `pulumi-microvm WORDS`. `text` has both outputs. */
+  async run(words: readonly string[], agents: BackupAgents, api = this.api) {
+    const result = { code: 0, text: "" };
+    const write = (text: string) => void (result.text += `${withoutCommandMarks(text)}\n`);
+    const terminal: Terminal = {
+      print: write,
+      note: write,
+      paint: (_, text) => text,
+      during: (_, work) => work(),
+    };
+    const context = this.makeContext(agents, api);
     const program = makeProgram(terminal, "0", (code) => (result.code = code));
     const parse = () => program.parseAsync(words, { from: "user" });
     await this.context.run(context, parse).catch((error: unknown) => {

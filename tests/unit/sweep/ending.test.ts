@@ -1,8 +1,9 @@
 /** Sweeps the ending of commands, through `restart` and the end of `recover`: tests/sweep. */
 import { openSiteAndEnd } from "../../../operations/ending/ending";
 import { restartCommand } from "../../../operations/machines/restart";
-import { findDataStillMissing } from "../../../operations/recover/claimSteps";
+import { findDataStillMissing, selectLostClaims } from "../../../operations/recover/claimSteps";
 import { describeRecoveryEnding } from "../../../operations/recover/result";
+import { withSiteHosts } from "../../../operations/stack/siteHosts";
 import { statusCommand } from "../../../operations/status/command";
 import { parseProviderConfig } from "../../../base/parseConfig";
 import { ONE, THREE } from "../../remedies/cluster/common";
@@ -111,8 +112,10 @@ describe("the end of recover", () => {
         config: parseProviderConfig(site.operator.config.now),
         signal: new AbortController().signal,
         plan: { claims: [], facts, losses: {} },
+        record: { owed: [] },
       };
-      const { findings } = await findDataStillMissing(recovery, { claims: [], findings: [] });
+      const lost = await withSiteHosts(recovery, (context) => selectLostClaims(context, recovery));
+      const { findings } = await findDataStillMissing(recovery, { ...lost, failures: new Map() });
       const outcome = { failures: findings, areAppsReady: true };
       const ending = describeRecoveryEnding("test", recovery.plan, outcome);
       return openSiteAndEnd(terminal, flags, ending);

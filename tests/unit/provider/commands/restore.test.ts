@@ -192,6 +192,7 @@ test("kubelets on hypervisors that the site closes are not contacted", async () 
   const members = { kw1: worker("hv1", 11), kw2: worker("hv2", 12), kw3: worker("hv3", 13) };
   const cluster = { name: "production", drain: {}, members };
   const pool = new HostPool(localConfigSchema.parse({ hosts, agent: false, cluster }));
+  jest.spyOn(pool.get("hv1"), "read").mockResolvedValue({});
   const contacted: string[] = [];
   pool.guest = (_, { name }) => {
     contacted.push(name);

@@ -380,7 +380,7 @@ export class Recovery {
     for (const { claim, id } of named) this.letOwnerChoose(claim, id);
   }
 
-  /** As `confirmLosses` of operations/recover/claimSteps.ts. */
+  /** As `selectLostClaims` of operations/recover/claimSteps.ts. */
   private isDue(planned: PlannedData, { state }: ClusterKnowledge) {
     const claim = pvcTitle(planned.claim);
     const wait = this.world.cluster.waits.get(claim);
