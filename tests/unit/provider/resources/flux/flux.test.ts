@@ -9,6 +9,7 @@ import { parseYamlStream } from "../../../../../clients/kube/yamlDocuments";
 import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
 import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import { fluxHandOverResource } from "../../../../../provider/resources/flux/handOver";
+import { CLAIMS_PENDING_ENV } from "../../../../../contract/recovery";
 import { identity } from "../../../clients/kube/apiServer";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
@@ -87,6 +88,18 @@ describe("FluxHandOver", () => {
     expect(state).toEqual({ status: "ready", revision: COMMIT, writers: WRITERS });
     const patches = api.requests.filter((one) => one.startsWith("PATCH"));
     expect(patches).toEqual([`PATCH ${REPOSITORY}`, `PATCH ${KUSTOMIZATION}`]);
+  });
+
+  test("in a recovery, does not wait for health checks of pods that wait for their data", async () => {
+    const conditions = [{ type: "Healthy", status: "Unknown" }];
+    const spec = { sourceRef: { kind: "GitRepository", name: "flux-system" } };
+    reconciles({ spec, status: { conditions, lastAttemptedRevision: `main@sha1:${COMMIT}` } });
+    const env = jest.replaceProperty(process, "env", { [CLAIMS_PENDING_ENV]: "1" });
+    const state = await fluxHandOverResource
+      .converge(context(), wanted, undefined, undefined)
+      .finally(() => env.restore());
+    expect(state).toMatchObject({ status: "ready", revision: COMMIT });
+    expect(said.filter((text) => text.startsWith("warning"))).toEqual([]);
   });
 
   test("makes a request again that somebody else's has replaced", async () => {
