@@ -78,7 +78,7 @@ export async function observeClaimFacts(
     owed.length > 0 ||
     volumes.some(({ data }) => data === "gone") ||
     (recovery !== undefined && (recovery.isClusterReplaced || recovery.unheld.length > 0));
-  const backups = needsBackups ? await listBackupsOfApps(search) : NO_BACKUPS;
+  const backups = needsBackups ? await listBackupsOfApps(search, known) : NO_BACKUPS;
   const disks = await observeDisks(context, known, lostVms);
   const classes = await listStatedClaims(objects);
   return {
@@ -100,8 +100,11 @@ export async function observeClaimFacts(
 const NO_BACKUPS: ClaimBackupsInBucket = { snapshots: new Map(), isBucketUnread: false };
 
 /** Leaves out those of Gitea: `up` fills its new volume with a later state of the repository. */
-async function listBackupsOfApps(search: BackupSearch): Promise<ClaimBackupsInBucket> {
-  const backups = await listClaimBackups(search);
+async function listBackupsOfApps(
+  search: BackupSearch,
+  { all }: KnownVolumes,
+): Promise<ClaimBackupsInBucket> {
+  const backups = await listClaimBackups(search, all);
   const address = search.model.cluster?.backup?.bucket?.address;
   if (address !== undefined && !backups.isBucketUnread && backups.snapshots.size === 0) {
     search.remarks.push(

@@ -6,6 +6,7 @@ import { basename, join } from "node:path";
 import type { ClaimSnapshot, StoredSnapshot } from "../../../clients/backups/receipts";
 import { listBackedUpClaims } from "../../../clients/backups/renames";
 import { pvcTitle } from "../../../clients/kube/volumes";
+import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { parseVmMarks } from "../../../contract/vmMarks";
 import { listBackups } from "../../../observation/backups";
@@ -192,10 +193,14 @@ export interface ClaimBackupsInBucket {
   isBucketUnread: boolean;
 }
 
-export async function listClaimBackups(search: BackupSearch): Promise<ClaimBackupsInBucket> {
+/** `volumes` tell of a rename that no backup has recorded yet. */
+export async function listClaimBackups(
+  search: BackupSearch,
+  volumes: readonly PersistentVolume[] = [],
+): Promise<ClaimBackupsInBucket> {
   try {
     const repository = await openRepository(search);
-    return { snapshots: sortByClaim(repository?.snapshots ?? []), isBucketUnread: false };
+    return { snapshots: sortByClaim(repository?.snapshots ?? [], volumes), isBucketUnread: false };
   } catch (error) {
     passOver(search, error);
     return { snapshots: new Map(), isBucketUnread: true };
@@ -203,6 +208,11 @@ export async function listClaimBackups(search: BackupSearch): Promise<ClaimBacku
 }
 
 /** Leaves out the claims of which the bucket has only receipts. */
-export function sortByClaim(all: readonly StoredSnapshot[]): Map<string, ClaimSnapshot[]> {
-  return new Map(listBackedUpClaims(all).map(({ name, snapshots }) => [pvcTitle(name), snapshots]));
+export function sortByClaim(
+  all: readonly StoredSnapshot[],
+  volumes: readonly PersistentVolume[] = [],
+): Map<string, ClaimSnapshot[]> {
+  return new Map(
+    listBackedUpClaims(all, volumes).map(({ name, snapshots }) => [pvcTitle(name), snapshots]),
+  );
 }

@@ -178,7 +178,7 @@ describe("after a rename", () => {
   test("the volume leads the judge to the backups until the next one", async () => {
     const lists = boundClaim(volumeName(1), at(2), { [MOVED_FROM]: "old/data" });
     const spec = { claimRef: { namespace: "shop", name: "data" } };
-    const volumes = lists[VOLUMES]?.map((one) => ({ ...one, spec })) ?? [];
+    const volumes = lists[VOLUMES].map((one) => ({ ...one, spec }));
     const objects = await parseClaimsAndVolumes({ ...lists, [VOLUMES]: volumes });
     const snapshots = bare("old/data", at(1), { volume: volumeName(1) });
     const facts = { ...objects, settings: SETTINGS, snapshots };

@@ -12,7 +12,7 @@ test.each([
   [XFS, "open /data/db/private: permission denied", false],
 ])("on the file system %d, %j blames the export: %s", (type, error, isNamed) => {
   const real = fs.statfsSync("/");
-  const spy = jest.spyOn(fs, "statfsSync").mockReturnValue({ ...real, type });
+  const spy = jest.spyOn(fs, "statfsSync").mockReturnValue(Object.assign(real, { type }));
   const text = nameSquashedRoot("/volume", error);
   spy.mockRestore();
   expect([text.includes("no_root_squash"), text.endsWith(error)]).toEqual([isNamed, true]);
