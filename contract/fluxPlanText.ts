@@ -27,6 +27,7 @@ const RECOVERY = `${DOCS}/recovery.md#a-deleted-claim`;
 export function fluxPlanLines(plan: FluxPlan): string[] {
   return [
     ...fluxDataLossLines(plan),
+    ...fluxRenameLines(plan),
     ...(plan.kustomizations.length === 0 ? [] : [`${describeWhenFluxActs(plan)}:`]),
     ...allKustomizationLines(plan),
     ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
@@ -43,6 +44,13 @@ export function fluxDataLossLines({ losses, advice, released = [] }: FluxPlan): 
     ...(released.length === 0 ? [] : [`A released volume keeps its data. ${wayBack}`]),
   ].map(printable);
 }
+
+/** Says which PVC gets which data. */
+export const fluxRenameLines = ({ renamed = [] }: FluxPlan): string[] =>
+  renamed.map(({ claim, from }) => {
+    const volume = from === claim ? "its released volume" : `the volume of ${from}`;
+    return `data kept: PersistentVolumeClaim ${claim} gets ${volume}`;
+  });
 
 const printable = (line: string): string => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 

@@ -4,6 +4,7 @@
  */
 import { z } from "zod";
 import { ownCommand } from "./commands";
+import { renameOriginSchema } from "./renames";
 
 const fields = z.record(z.string(), z.unknown());
 
@@ -20,7 +21,11 @@ const directory = { volume: z.string(), node: z.string(), path: z.string() };
 
 const dataSource = z.discriminatedUnion("kind", [
   /** A volume of the cluster. If another PVC still has it, the wait includes that PVC's end. */
-  z.object({ kind: z.literal("volume"), volume: z.string() }),
+  z.object({
+    kind: z.literal("volume"),
+    volume: z.string(),
+    rename: renameOriginSchema.optional(),
+  }),
   /** A backup, for a new volume. `node`: the worker that gets it, if the app may run there. */
   z.object({ kind: z.literal("backup"), snapshot: z.string(), node: z.string().optional() }),
   /** A directory that the cluster has no volume for. */
@@ -49,6 +54,10 @@ export type OwedData = z.infer<typeof owedDataSchema>;
 /** The volume that the PVC gets. Undefined while that does not exist, and for an empty one. */
 export const dueVolume = ({ source, filled }: OwedData): string | undefined =>
   source.kind === "volume" ? source.volume : filled;
+
+/** `up` continues such a wait, because it also ends the old PVC. */
+export const isOfRename = ({ source }: Pick<OwedData, "source">): boolean =>
+  source.kind === "volume" && source.rename !== undefined;
 
 /** What the PVC waits for, as the end of a sentence. */
 export function describeDataSource(source: DataSource): string {

@@ -14,6 +14,7 @@ import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
 import type { BootstrapObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, ResourceWithWriters } from "./resources";
+import type { FluxForecaster } from "./forecast";
 import { kubeSecretData } from "./kubernetes";
 import type { KubeObjectArgs } from "./kubernetes";
 import type { AppliedKubeObject, KubeObjectRegistrar, ObjectOptions } from "./objects";
@@ -64,6 +65,8 @@ export interface FluxArgs {
   tree?: string | undefined;
   /** Pushes the tree after these resources. */
   push: (...after: pulumi.Resource[]) => GitSeed;
+  /** As in the inputs of `FluxHandOver`. The push stores their records. */
+  renames?: ReturnType<FluxForecaster> | undefined;
   /** The site stops the API. Default: false. */
   isStopped?: boolean | undefined;
   objects: KubeObjectRegistrar;
@@ -121,13 +124,15 @@ export class FluxComponent extends pulumi.ComponentResource {
       name !== "" && !stated.some((one) => isSame(one, { kind, name, namespace }));
     // The API drops an empty `data`, so the plugin would find a difference in every run.
     const secret = secrets && (args.areSecretsEmpty ? { type: "Opaque" } : kubeSecretData(secrets));
+    // A variable can rename a PVC too, so Flux must not get it before the records exist.
+    const recorded = Promise.resolve(args.renames).then((some) => (some ? seed : controllers));
     const needed = [
       objectOf(SETTINGS_MAP, { data: settings }),
       ...(secret === undefined ? [] : [objectOf(CLUSTER_SECRETS, secret)]),
       ...(ageKey === undefined ? [] : [secretOf(ageSecretName(sync), { "age.agekey": ageKey })]),
     ]
       .filter(isOurs)
-      .map((what) => object(what.name, { ...what, ...WATCHED }, [controllers]));
+      .map((what) => object(what.name, { ...what, ...WATCHED }, [controllers, recorded]));
     const login = gitLoginSecretName(sync);
     const credentials = [secretOf(login, { username, password })]
       .filter(isOurs)
@@ -153,6 +158,7 @@ export class FluxComponent extends pulumi.ComponentResource {
         kustomization: sync?.root.name ?? FLUX_SYNC,
         revision: seed.seeded,
         tree: args.tree,
+        renames: pulumi.output(args.renames),
         ...(args.isStopped && { stopped: true }),
         ...(bootstrap && {
           objects: textsOf(stated.filter(({ isSecret }) => !isSecret)),

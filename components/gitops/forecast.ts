@@ -1,6 +1,6 @@
 /**
- * Reports what Flux does with the tree, and refuses an accident. This is no resource, so neither
- * the state nor a saved plan has anything of it.
+ * Reports what Flux does with the tree, and refuses an accident. This is no resource, so the state
+ * and a saved plan have only the renames of PVCs that it finds.
  */
 import { isDeepStrictEqual } from "node:util";
 import { printableLines } from "../../base/printable";
@@ -8,7 +8,8 @@ import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { fluxDataLossLines, fluxPlanLines } from "../../contract/fluxPlanText";
-import { forecast } from "../../gitops/forecast/forecast";
+import type { PvcRename } from "../../contract/renames";
+import { forecast, forecastWithoutCommit } from "../../gitops/forecast/forecast";
 import type { FluxForecast } from "../../gitops/forecast/forecast";
 import type { FluxTreeReading } from "../../gitops/forecast/versions";
 import { DETACHED_HEAD_TEXT } from "../../gitops/repository";
@@ -22,12 +23,15 @@ import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
 import { kubeApiForResource } from "./clusterAccess";
 
-/** Asks the cluster after these resources. Rejects with a RunError if the run must not go on. */
+/**
+ * Asks the cluster after these resources, and returns the input `renames` of the resources of Flux.
+ * Rejects with a RunError if the run must not go on.
+ */
 export type FluxForecaster = (
   parent: pulumi.Resource,
   caFingerprint: pulumi.Output<string>,
   after: pulumi.Input<pulumi.Resource>[],
-) => Promise<void>;
+) => Promise<pulumi.Input<PvcRename[]> | undefined>;
 
 interface Push {
   commit: string;
@@ -48,24 +52,33 @@ export function fluxForecaster(
 ): FluxForecaster {
   return async (parent, caFingerprint, after) => {
     const cluster = kubeApiForResource(parent);
-    if (cluster === undefined) return;
+    if (cluster === undefined) return undefined;
     const isPushed = push !== undefined;
     const last = isPushed ? await lastRun() : { seed: undefined, objects: [] };
     const isKnown = (dig(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
-    if (isPushed && isKnown && isAsRecorded(reading, push, last)) return;
+    const isIdle = isPushed && isKnown && isAsRecorded(reading, push, last);
     await awaitRegistrations((await knownOutput(pulumi.all(after))) ?? []);
     const isAbsent = pulumi.isDryRun() && !(await knownOutput(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
     const api = isAbsent ? undefined : cluster;
     const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes, lasting };
-    const found = await forecast(reading, api, delivery).catch((error: unknown) =>
-      unknownAfter(error, isPushed),
-    );
+    // ClusterApi reports an API that does not answer. Without a push, the run can go on.
+    const found = await (isIdle
+      ? forecastWithoutCommit(reading, api, isPushed).catch(() => undefined)
+      : forecast(reading, api, delivery).catch((error: unknown) => unknownAfter(error, isPushed)));
+    if (found === undefined) return undefined;
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
     if (found.refusal !== undefined) throw errorWithoutStack(printableLines(found.refusal));
     if (isPushed) enforceFluxPlan(found.deletions ?? []);
+    return found.renames && (hasSecretNames(found) ? pulumi.secret(found.renames) : found.renames);
   };
+}
+
+/** The plan shows each name of a rename that is not made from a secret variable. */
+function hasSecretNames({ plan, renames = [] }: FluxForecast): boolean {
+  const shown = (plan.renamed ?? []).flatMap(({ claim, from }) => [claim, from]);
+  return renames.some(({ claim, from }) => !shown.includes(claim) || !shown.includes(from));
 }
 
 /** The recorded outputs of the GitSeed, and of the objects of the plugin `kubernetes`. */

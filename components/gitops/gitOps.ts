@@ -175,24 +175,29 @@ export class GitOpsComponent extends pulumi.ComponentResource {
       return { gitea, flux: this.handOver(gitea, direct, network) };
     });
     this.flux = server?.flux;
+    const accepted = args.tree ? Promise.resolve(undefined) : this.forecast([resource, ...after]);
     if (args.watched !== undefined) {
       const { directory, path } = args.watched;
       const tree = { tree: relativeToProject(directory), path, isPushed: args.tree !== undefined };
-      new FluxWatch(NAME, { cluster: name, ...tree }, { ...parent, dependsOn: [resource] });
+      const renames = accepted.catch(() => undefined);
+      new FluxWatch(
+        NAME,
+        { cluster: name, ...tree, renames: pulumi.output(renames) },
+        { ...parent, dependsOn: [resource] },
+      );
     }
     const seeds = [cilium, openEbs, rook].flatMap((addOn) => addOn?.seeds ?? []);
     const handedOver = [server?.gitea, server?.flux].flatMap((one) => one?.writing ?? []);
     const ownership = ownershipOf([...seeds, ...handedOver]);
-    // With another Git server, no resource waits for the forecast.
-    const accepted = args.tree ? Promise.resolve() : this.forecast([resource, ...after]);
+    // With another Git server, no resource fails with the forecast.
     this.ownership = pulumi.output(accepted.then(() => true)).apply(() => ownership);
     this.registerOutputs({ ownership: this.ownership });
   }
 
   /** Resolves when the forecast is reported, and rejects if it refuses the tree. */
-  private forecast(after: pulumi.Input<pulumi.Resource>[]): Promise<void> {
+  private forecast(after: pulumi.Input<pulumi.Resource>[]): ReturnType<FluxForecaster> {
     const { forecaster, isStopped = false, resource } = this.#args;
-    if (forecaster === undefined || isStopped) return Promise.resolve();
+    if (forecaster === undefined || isStopped) return Promise.resolve(undefined);
     return forecaster(this, resource.caFingerprint, after);
   }
 
@@ -257,7 +262,9 @@ export class GitOpsComponent extends pulumi.ComponentResource {
     const where = { namespace, service, port, node, branch, repository };
     const managesFlux = manifests !== undefined;
     // The settings and the root Kustomization also change what Flux applies, so they wait too.
-    const accepted = this.forecast([api]).then(() => api);
+    const forecast = this.forecast([api]);
+    const accepted = forecast.then(() => api);
+    const renames = forecast.catch(() => undefined);
     // The SDK reports it when it registers the dependent resource.
     accepted.catch(() => undefined);
     const push = (...after: pulumi.Input<pulumi.Resource>[]): GitSeed =>
@@ -269,6 +276,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
           content,
           notApplied,
           managesFlux,
+          renames: pulumi.output(renames),
           ...where,
           ...account,
           ...besideBranch(tree, bootstrap),
@@ -297,6 +305,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
         path,
         tree: relativeToProject(directory),
         push,
+        renames,
         isStopped,
         objects,
         after: [accepted, ...network],

@@ -1,5 +1,6 @@
 /** The inputs and outputs of `FluxHandOver`. */
 import { z } from "zod";
+import { pvcRenamesField } from "../renames";
 import { kubeNameField, objectWritersField } from "./fields";
 import { SECRET_PROPERTIES } from "./secrets";
 
@@ -33,6 +34,7 @@ export const inputs = z.object({
     .record(z.string(), z.string())
     .optional()
     .describe("Like objects, for Secrets and for what was encrypted. A secret."),
+  renames: pvcRenamesField,
 });
 export type Inputs = z.infer<typeof inputs>;
 

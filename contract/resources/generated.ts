@@ -446,6 +446,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     isPublic?: unknown;
     /** The Receiver of Flux that the server calls after a push. A secret. Default: none. Secret. */
     webhook?: unknown;
+    /** The renames of PVCs that this run begins or ends. Default: none. */
+    renames?: unknown;
   };
   FluxControllers: {
     /** Namespace of the controllers. */
@@ -488,6 +490,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     objects?: unknown;
     /** Like objects, for Secrets and for what was encrypted. A secret. Secret. */
     secretObjects?: unknown;
+    /** The renames of PVCs that this run begins or ends. Default: none. */
+    renames?: unknown;
   };
   FluxWatch: {
     /** Name of the cluster. */
@@ -498,6 +502,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     path?: unknown;
     /** Whether up pushes the repository to Gitea. */
     isPushed?: unknown;
+    /** The renames of PVCs that this run begins or ends. Default: none. */
+    renames?: unknown;
   };
   LoadBalancer: {
     /** Name of the cluster. */
@@ -939,17 +945,17 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   GitSeed: [
     "directory", "commit", "content", "branch", "repository", "namespace", "service", "port",
     "node", "user", "password", "notApplied", "managesFlux", "sync", "submodules", "isPublic",
-    "webhook", "status", "seeded",
+    "webhook", "renames", "status", "seeded",
   ],
   FluxControllers: [
     "namespace", "manifests", "digest", "caFingerprint", "root", "status", "owner", "writers",
   ],
   FluxHandOver: [
     "namespace", "gitRepository", "kustomization", "revision", "tree", "stopped", "objects",
-    "secretObjects", "status", "writers",
+    "secretObjects", "renames", "status", "writers",
   ],
   FluxWatch: [
-    "cluster", "tree", "path", "isPushed",
+    "cluster", "tree", "path", "isPushed", "renames",
   ],
   LoadBalancer: [
     "cluster", "caFingerprint", "range", "addresses", "status",

@@ -1,6 +1,7 @@
 /** The inputs and outputs of `GitSeed`. */
 import { z } from "zod";
 import { GIT_BRANCH_PATTERN, REPO_PATTERN } from "../gitops";
+import { pvcRenamesField } from "../renames";
 import { kubeNameField, localPathField } from "./fields";
 import { SECRET_PROPERTIES } from "./secrets";
 
@@ -75,6 +76,7 @@ export const inputs = z.object({
   webhook: webhook
     .optional()
     .describe("The Receiver of Flux that the server calls after a push. A secret. Default: none."),
+  renames: pvcRenamesField,
 });
 export type Inputs = z.infer<typeof inputs>;
 

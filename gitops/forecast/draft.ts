@@ -105,6 +105,13 @@ export class FluxDraft {
     return this.listed.has(idOf(bare)) ? bare : kubeKey(object);
   }
 
+  /** Whether the object leaves the tree, or goes with one that does. It may stay unmanaged. */
+  isLeaving(ref: Ref): boolean {
+    const id = idOf(ref);
+    const isAbandoned = [...this.changes.values()].some((all) => all.get(id)?.action === "abandon");
+    return !this.wanted.has(id) && (this.deleted.has(id) || isAbandoned);
+  }
+
   /** The objects of a build by id, for comparisons with an inventory or another build. */
   objectsOf({ objects }: Build): Map<string, ObjectContent> {
     return new Map(objects.map((one) => [idOf(this.refOf(one.object)), one]));

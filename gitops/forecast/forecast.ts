@@ -8,9 +8,9 @@
  * 2. deletions.ts finds `data` in the inventory of its Kustomization, but not in the new build. So
  *    Flux will prune it. accidents.ts finds that `web` still mounts it.
  * 3. applications.ts sends `web` to the API server as a dry run, and records the new image.
- * 4. deadEnds.ts looks for references to missing objects, and emptyClaims.ts for new claims whose
- *    data an earlier claim has left behind. terminating.ts looks for deleted claims that go with
- *    the pod of `web`, and encryptedFiles.ts for files that Flux cannot decrypt.
+ * 4. deadEnds.ts looks for references to missing objects, and renames/ for a new claim that is to
+ *    get the data. terminating.ts looks for deleted claims that go with the pod of `web`, and
+ *    encryptedFiles.ts for files that Flux cannot decrypt.
  * 5. retention.ts tells whether the volume of `data` outlives the claim.
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
@@ -23,8 +23,10 @@
  */
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { listOwedData } from "../../clients/owed/records";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, isFluxDeletion } from "../../contract/fluxPlanText";
+import type { PvcRename } from "../../contract/renames";
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
 import { isKustomization, kubeKey, labelOf, objectLabel } from "../tree/objects";
@@ -34,20 +36,29 @@ import type { ChangeCandidate } from "./applications";
 import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
 import { forecastPrune, pruneEarly } from "./deletions";
 import { FluxDraft } from "./draft";
-import { warnOfEmptyPvcs } from "./emptyClaims";
 import { verifyEncryptedFiles } from "./encryptedFiles";
 import { hostPathRefusal } from "./hostPaths";
 import { KUSTOMIZATION, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
 import { LiveCluster } from "./live";
+import { reviewOpenRenames } from "./renames/open";
+import { forecastRenames } from "./renames/renames";
+import type { OwedClaims } from "./renames/renames";
 import { judgeLosses } from "./retention";
 import { forecastTerminatingPvcs } from "./terminating";
-import { secretMask, buildFluxPlan, dataLossRefusal, invalidObjectRefusal } from "./verdict";
+import {
+  secretMask,
+  secretMaskOfTree,
+  buildFluxPlan,
+  dataLossRefusal,
+  emptyStartRefusal,
+  invalidObjectRefusal,
+} from "./verdict";
 import { buildTreeVersions } from "./versions";
 import type { GitDelivery, FluxTreeReading, TreeVersions } from "./versions";
 
 export interface FluxForecast {
   plan: FluxPlan;
-  /** What the API server may refuse, references that lead nowhere, and claims that start empty. */
+  /** What the API server may refuse, and references that lead nowhere. */
   warnings: string[];
   /** The data that Flux would delete by accident, or what it cannot apply, and the remedy. */
   refusal?: string | undefined;
@@ -56,6 +67,8 @@ export interface FluxForecast {
    * the fate of its data changes. Absent if there is nothing.
    */
   deletions?: { object: string; identity: string }[];
+  /** What the run must do for renamed PVCs. Its names are not masked. Absent: nothing. */
+  renames?: PvcRename[];
 }
 
 const NO_CLUSTER: KubeRequestSender = {
@@ -78,7 +91,7 @@ export async function forecast(
   const versions = await buildTreeVersions(reading, live, running, delivery);
   if (versions === undefined) {
     const warnings = running.size === 0 ? await refWarningsBeforeFlux(reading) : [];
-    return { plan: { isPushed, losses: [], kustomizations: [], unread: [] }, warnings };
+    return { ...(await forecastWithoutCommit(reading, api, isPushed)), warnings };
   }
   const draft = new FluxDraft(live, running, versions);
   if (api === undefined) draft.unread.push(NO_CLUSTER_YET_NOTE);
@@ -104,10 +117,12 @@ export async function forecast(
   await forecastTerminatingPvcs(draft);
   await verifyEncryptedFiles(draft, candidates, reading);
   draft.warnings.push(...hintAtNewManifests(versions));
+  const owed = await readOwedClaims(live, reading);
+  const renamed = await forecastRenames(draft, candidates, owed, reading.directory);
   const losses = await judgeLosses(draft, delivery);
-  await warnOfEmptyPvcs(draft, candidates, losses);
   const mask = secretMask(draft);
   const refusal =
+    emptyStartRefusal(renamed.refusal, delivery) ??
     dataLossRefusal(draft, delivery) ??
     invalidObjectRefusal(draft, delivery) ??
     (await hostPathRefusal(draft, candidates, delivery));
@@ -119,11 +134,39 @@ export async function forecast(
     deletions.push({ object: mask(objectLabel(ref)), identity: `${uid} ${data}` });
   }
   return {
-    plan,
+    ...withRenames(plan, renamed.renames, mask),
     ...(deletions.length > 0 && { deletions }),
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };
+}
+
+/** The forecast if Flux gets nothing new. An earlier run can have left a rename open. */
+export async function forecastWithoutCommit(
+  reading: FluxTreeReading,
+  api: KubeRequestSender | undefined,
+  isPushed: boolean,
+): Promise<FluxForecast> {
+  const plan = { isPushed, losses: [], kustomizations: [], unread: [] };
+  const { open } = await readOwedClaims(new LiveCluster(api ?? NO_CLUSTER), reading);
+  return { ...withRenames(plan, open, secretMaskOfTree(reading.tree)), warnings: [] };
+}
+
+async function readOwedClaims(live: LiveCluster, { tree }: FluxTreeReading): Promise<OwedClaims> {
+  const records = await listOwedData(live.objects);
+  return { records, open: await reviewOpenRenames(records, tree) };
+}
+
+function withRenames(
+  plan: FluxPlan,
+  renames: readonly PvcRename[],
+  mask: (text: string) => string,
+): Pick<FluxForecast, "plan" | "renames"> {
+  if (renames.length === 0) return { plan };
+  const renamed = renames
+    .filter(({ step }) => step === "bring")
+    .map(({ claim, from }) => ({ claim: mask(claim), from: mask(from) }));
+  return { plan: { ...plan, renamed }, renames: [...renames] };
 }
 
 /** Hints at unlisted manifests, unless the commit that Flux runs has them too. */

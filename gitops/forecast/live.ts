@@ -35,7 +35,7 @@ export class LiveCluster {
     request: (limits, request) =>
       getOrCreate(this.answers, JSON.stringify(request), () => this.api.request(limits, request)),
   };
-  private readonly objects = new KubeRestClient(this.once, this.limits);
+  readonly objects = new KubeRestClient(this.once, this.limits);
 
   constructor(private readonly api: KubeRequestSender) {}
 

@@ -36,7 +36,11 @@ export async function judgeLosses(draft: FluxDraft, delivery: GitDelivery): Prom
  * Decides whether the data of one deleted object survives. Only that of a claim can. With
  * `cluster.retainVolumes`, `up` sets Retain before it pushes, so that counts too.
  */
-async function retentionOf(draft: FluxDraft, ref: Ref, delivery: GitDelivery): Promise<Retention> {
+async function retentionOf(
+  draft: FluxDraft,
+  ref: Ref,
+  delivery: Pick<GitDelivery, "isPushed" | "retainsVolumes">,
+): Promise<Retention> {
   const claim = isKind(ref, PVC_KIND) ? await draft.live.find(ref, "whole") : undefined;
   if (claim === undefined) return { data: "lost" };
   const key = { ...PV_KIND, namespace: "", name: textAt(claim, "spec", "volumeName") };
@@ -56,6 +60,13 @@ async function retentionOf(draft: FluxDraft, ref: Ref, delivery: GitDelivery): P
   if (!isBound) return { data: "lost" };
   // With another Git server, the merge deletes the claim, and no `up` comes before it.
   return { data: delivery.isPushed ? "released" : "avoidable" };
+}
+
+/** Whether the policy Retain keeps the data of a claim. Also true if it has no volume any more. */
+export async function canOutliveClaim(draft: FluxDraft, ref: Ref): Promise<boolean> {
+  if (textAt(await draft.live.find(ref, "whole"), "spec", "volumeName") === "") return true;
+  const { data } = await retentionOf(draft, ref, { isPushed: true, retainsVolumes: true });
+  return data === "released";
 }
 
 /** What Kubernetes does with the volume when its claim is deleted: Retain or Delete. */

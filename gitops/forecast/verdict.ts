@@ -9,7 +9,7 @@ import { isFluxDeletion } from "../../contract/fluxPlanText";
 import { DOCS } from "../../contract/manual";
 import { kubeKey, objectLabel } from "../tree/objects";
 import { FLUX_NAMESPACE } from "../tree/pulumiObjects";
-import type { Unread } from "../tree/walk";
+import type { FluxTree, Unread } from "../tree/walk";
 import { findUnreadNewOwner } from "./accidents";
 import { isVersionBump } from "./details";
 import type { DeletionCause, FluxDraft, ForecastLoss } from "./draft";
@@ -40,6 +40,15 @@ export function secretMask({
       ...builds.flatMap(({ secretNames }) => secretNames),
       ...early.filter((one) => !known.has(one)),
     ],
+  );
+}
+
+/** Like `secretMask`, if only the tree of the checkout was built. */
+export function secretMaskOfTree({ builds }: FluxTree): Mask {
+  const all = [...(builds?.values() ?? [])];
+  return secretMasker(
+    all.flatMap(({ secrets }) => secrets),
+    all.flatMap(({ secretNames }) => secretNames),
   );
 }
 
@@ -165,6 +174,14 @@ export function invalidObjectRefusal(
     ...invalid.map(({ what }) => `  ${what}`),
     ...new Set(invalid.map(({ remedy }) => remedy)),
   ].join("\n");
+}
+
+/** The error that stops a commit with which an app would run empty. `lines`: all but its effect. */
+export function emptyStartRefusal(
+  lines: readonly string[],
+  delivery: GitDelivery,
+): string | undefined {
+  return lines.length === 0 ? undefined : [...lines, `${consequenceOf(delivery)}.`].join("\n");
 }
 
 const consequenceOf = ({ isPushed }: GitDelivery): string =>

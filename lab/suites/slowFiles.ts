@@ -33,6 +33,7 @@ export const SLOW_FILES = [
   "scripts/wipe",
   "unit/components/gitops/gitOps",
   "unit/gitops/forecast/losses",
+  "unit/gitops/forecast/renames",
   "unit/gitops/pushed",
   "unit/gitops/services",
   "unit/operations/recover/model",

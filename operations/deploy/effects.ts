@@ -44,6 +44,7 @@ function namesClaim({ flux, claimLosses = [] }: PreviewModel, claim: string): bo
   const ofFlux = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions];
   return (
     ofFlux.some(({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`)) ||
+    (flux?.renamed ?? []).some(({ from }) => matchesMaskedText(from, claim)) ||
     claimLosses.some(({ name }) => matchesMaskedText(name, claim))
   );
 }
@@ -98,7 +99,8 @@ export function objectsChangedByFlux({
   if (hasCommit && flux.unread.length > 0) return "unknown";
   const titles = flux.kustomizations
     .filter(({ held }) => held === "")
-    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)]);
+    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)])
+    .concat((flux.renamed ?? []).map(({ claim }) => `PersistentVolumeClaim ${claim}`));
   // The apps are found by their namespaces and Kustomizations, whose names the plan may hide.
   const places = titles.map((one) => (one.startsWith("Kustomization ") ? one : one.split("/")[0]));
   return places.some((one) => one?.includes(MASKED_SECRET)) ? "unknown" : titles;

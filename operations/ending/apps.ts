@@ -9,7 +9,7 @@ import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { asFault, asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
-import { compareClaims, findEmptyStarts } from "./compare";
+import { compareClaims } from "./compare";
 import type { PlannedEffects } from "./compare";
 import type { ClusterSnapshot } from "./snapshot";
 import { awaitApps } from "./watch";
@@ -22,8 +22,6 @@ const MIN_ATTEMPTS = 3;
 export interface ComparedCluster {
   /** What is worse than before. */
   regressions: StackFinding[];
-  /** The PVCs that a change of the apps has left without their data. */
-  emptyStarts: StackFinding[];
   /** The other apps that are not ready. */
   notes: StackFinding[];
   /** Those of all apps that are not ready. */
@@ -46,9 +44,7 @@ export async function awaitAndCompare(
     apps[index]?.duty === "required";
   const others = [...unapplied, ...unready.filter((one, index) => !isRequired(one, index))];
   const ofClaims = before ? compareClaims(before, after, planned) : [];
-  const emptyStarts = before && planned.mayRemoveApps ? findEmptyStarts(before, after) : [];
   return {
-    emptyStarts: await hideSecretNames(api(), emptyStarts),
     regressions: [
       ...(await hideSecretNames(api(), ofClaims)),
       ...unready

@@ -9,7 +9,7 @@ import type { ChangedObjects } from "../../clients/apps/changed";
 import type { UnreadyApp } from "../../clients/apps/unready";
 import { ownCommand } from "../../contract/commands";
 import { ADD_ON_NAMESPACES } from "../../contract/names";
-import { asFault, asWarning } from "../status/findings/finding";
+import { asFault } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import type { ClusterSnapshot, VolumeIdentity } from "./snapshot";
 
@@ -102,30 +102,4 @@ export function compareClaims(
       : `If it has a backup: ${ownCommand(`pvc restore ${claim}`)}`;
     return asFault("data", `data of ${claim}`, what, remedy);
   });
-}
-
-/** A warning for each PVC that has got an empty volume, while its data may be in another one. */
-export function findEmptyStarts(before: ClusterSnapshot, after: ClusterSnapshot): StackFinding[] {
-  const deleted = [...before.claims.keys()].filter((claim) => !after.claims.has(claim));
-  const findReleased = (claim: string) => after.volumes.findLast((one) => one.releasedBy === claim);
-  return [...after.claims].flatMap(([claim, { uid, isChosen }]) => {
-    if (isChosen === true || before.volumes.some((one) => one.uid === uid)) return [];
-    const former = findReleased(claim) ? claim : guessFormerName(claim, deleted);
-    if (former === undefined) return [];
-    const released = findReleased(former)?.name;
-    const command = released
-      ? `reattach ${released} --pvc ${claim}`
-      : `pvc restore ${claim} --from ${former}`;
-    const source = `${released ? "released volume" : "last backup"} of ${former}`;
-    const remedy = `If it needs the ${source}:\n${ownCommand(command)}`;
-    return asWarning("data", `data of ${claim}`, `${claim} has a new, empty volume.`, remedy);
-  });
-}
-
-/** A rename keeps the name or the namespace. Undefined unless exactly one PVC fits. */
-function guessFormerName(claim: string, deleted: readonly string[]): string | undefined {
-  const [namespace = "", name = ""] = claim.split("/");
-  const ofName = deleted.filter((one) => one.endsWith(`/${name}`));
-  const ofNamespace = deleted.filter((one) => one.startsWith(`${namespace}/`));
-  return [ofName, ofNamespace].find(({ length }) => length === 1)?.[0];
 }

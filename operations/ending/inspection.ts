@@ -5,7 +5,6 @@ import { within } from "../../base/wait";
 import { isServiceIdle } from "../../clients/apps/idle";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { openStackCluster } from "../stack/cluster";
-import { giteaClaimInState } from "../stack/giteaClaim";
 import { asFault, asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { awaitServiceAddresses } from "./addresses";
@@ -83,7 +82,7 @@ function lookAtApps(
     const { changed = [] } = planned;
     const services = web.map(({ namespace, name }) => `Service ${namespace}/${name}`);
     const watched = changed === "unknown" ? changed : [...changed, ...services];
-    const [{ regressions, emptyStarts, notes, namespaces }, areIdle] = await Promise.all([
+    const [{ regressions, notes, namespaces }, areIdle] = await Promise.all([
       awaitAndCompare({ api, signal, since, onWaiting }, snapshot, {
         ...planned,
         changed: watched,
@@ -94,11 +93,7 @@ function lookAtApps(
       asNote("service", `Service ${service}`, `The Service ${service} ${why}`),
     );
     const access = describeAppAccess(web, { unreachable, areIdle, waiting: namespaces });
-    // Without a baseline, each volume looks new. `up` fills that of Gitea.
-    const empty = emptyStarts.filter(
-      ({ object }) => baseline?.isRead && object !== `data of ${giteaClaimInState(state) ?? ""}`,
-    );
-    return { regressions, others: [...empty, ...notes, ...ofServices], access };
+    return { regressions, others: [...notes, ...ofServices], access };
   };
   return terminal.during(
     () => `waiting for ${awaited}`,

@@ -13,15 +13,13 @@ import type { UnreadyApp } from "../../clients/apps/unready";
 import { isConditionTrue } from "../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import {
-  hasRetainPolicy,
   isEphemeralClaim,
-  isVolumeReleased,
   listPersistentVolumes,
   listVolumeClaims,
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../contract/claimBackups";
+import { RESTORING_CLAIM } from "../../contract/claimBackups";
 
 /** Nothing replaces a pod without a controller, and its plan has said so. */
 const BARE_POD = /^Pod /;
@@ -29,10 +27,6 @@ const BARE_POD = /^Pod /;
 export interface VolumeIdentity {
   name: string;
   uid: string;
-  /** NAMESPACE/NAME of its former PVC, if it is released. */
-  releasedBy?: string | undefined;
-  /** Whether a restore or the user has given it its data. */
-  isChosen?: boolean;
 }
 
 export interface ClusterSnapshot {
@@ -41,7 +35,7 @@ export interface ClusterSnapshot {
   unready: readonly UnreadyApp[];
   /** The volume of each bound PVC, by NAMESPACE/NAME. */
   claims: ReadonlyMap<string, VolumeIdentity>;
-  /** Also the released ones, in the order of their release. */
+  /** Also the released ones. */
   volumes: readonly VolumeIdentity[];
 }
 
@@ -95,10 +89,7 @@ export function buildSnapshot([workloads, pods, claims, volumes]: Lists): Cluste
   }
   for (const { title } of unready) ready.delete(title);
 
-  const since = ({ status }: PersistentVolume): string => status.lastPhaseTransitionTime ?? "";
-  const identities = volumes
-    .toSorted((a, b) => since(a).localeCompare(since(b)))
-    .map(identifyVolume);
+  const identities = volumes.map(({ metadata: { name, uid } }) => ({ name, uid }));
   const byName = new Map(identities.map((one) => [one.name, one]));
   const bound = new Map<string, VolumeIdentity>();
   for (const { metadata, spec } of claims.filter(isLasting)) {
@@ -106,13 +97,6 @@ export function buildSnapshot([workloads, pods, claims, volumes]: Lists): Cluste
     if (volume !== undefined) bound.set(pvcTitle(metadata), volume);
   }
   return { ready, unready, claims: bound, volumes: identities };
-}
-
-function identifyVolume(volume: PersistentVolume): VolumeIdentity {
-  const { name, uid, annotations } = volume.metadata;
-  const isKept = isVolumeReleased(volume) && hasRetainPolicy(volume);
-  const releasedBy = isKept ? pvcTitle(volume.spec.claimRef) : undefined;
-  return { name, uid, releasedBy, isChosen: CLAIM_DATA_SINCE in annotations };
 }
 
 /** The PVC of an ephemeral volume ends with its pod, and an interim one with its restore. */

@@ -3,6 +3,7 @@ import type { FluxChange, FluxLoss, FluxPlan, KustomizationPlan } from "../../..
 import {
   FLUX_VERBS,
   reattachAdvice,
+  fluxRenameLines,
   formatFluxCounts,
   isFluxDeletion,
   truncateFluxChanges,
@@ -19,13 +20,14 @@ const MAX_TEXT = 600;
 export const allFluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
   plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
 
-/** The items of the overview with every loss, and with every claim whose volume is released. */
+/** The items of the overview with every loss, released volume and renamed claim. */
 export function fluxDataLossItems(plan: FluxPlan | undefined): string {
   const { losses = [], released = [], advice = "" } = plan ?? {};
   const wayBack = `Their data stays. To use it again, run ${code(reattachAdvice())}`;
   return [
     dataItem("Data that Flux deletes", losses, code(advice)),
     dataItem("PVCs whose volumes are released", released, wayBack),
+    ...(plan ? fluxRenameLines(plan) : []).map((line) => `- ${code(line, MAX_TEXT)}`),
   ]
     .filter(Boolean)
     .join("\n");

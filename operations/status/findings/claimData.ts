@@ -4,7 +4,11 @@ import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
-import { continueOwedDataCommand, describeDataSource } from "../../../contract/owedData";
+import {
+  continueOwedDataCommand,
+  describeDataSource,
+  isOfRename,
+} from "../../../contract/owedData";
 import type { OwedData } from "../../../contract/owedData";
 import { list, plural, shortList } from "../../../contract/plural";
 import { foldRows } from "./folding";
@@ -55,7 +59,10 @@ export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
       what.join("\n"),
       ...(own.some(({ source }) => source.kind === "undecided")
         ? ["To see the choices:", ownCommand("recover")]
-        : ["Unless the command that brings it still runs:", continueOwedDataCommand(namespace)]),
+        : [
+            "Unless the command that brings it still runs:",
+            own.some(isOfRename) ? ownCommand("up") : continueOwedDataCommand(namespace),
+          ]),
       "To go on with the former data instead, or else with none:",
       claimsSubcommand(
         "accept",

@@ -2,7 +2,8 @@
  * `FluxHandOver`: waits until Flux has applied the pushed commit. It changes nothing that Flux
  * owns, except that it requests a reconciliation, like `flux reconcile`, and guards new CRDs of
  * Flux. It fails only if Flux does not apply the root Kustomization, which Pulumi creates. If the
- * tree states the objects that start Flux, it applies them first.
+ * tree states the objects that start Flux, it applies them first. Meanwhile, renames.ts gives
+ * renamed PVCs their volumes.
  */
 import { isDeepStrictEqual } from "node:util";
 import { ownCommand } from "../../../contract/commands";
@@ -28,6 +29,7 @@ import { nodesExpectedDown } from "../member/view";
 import { applyFluxBootstrap, observeFluxBootstrap } from "./bootstrap";
 import { awaitFluxChildren } from "./children";
 import { guardFromPruning } from "./pruneGuard";
+import { completeRenames, settledRenames } from "./renames";
 import { fluxKubeApi, reportFlux, reportFluxAfterUp, describeFluxTrouble } from "./report";
 import {
   fluxSyncParts,
@@ -90,7 +92,8 @@ function refuseUnbuildable(
   throw new ProviderError("operation", mask(describeFluxTrouble(trouble)), trouble.remedy);
 }
 
-async function handOver(context: Context, wanted: Inputs): Promise<State> {
+/** Returns the source and the root Kustomization, when Flux has applied the revision. */
+async function awaitFlux(context: Context, wanted: Inputs): Promise<SyncObjects> {
   const cluster = context.pool.cluster();
   const limit = new PodWaitLimit(context, cluster, context.workSeconds);
   refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
@@ -107,6 +110,18 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     // The children get the remaining time of the same limit.
     awaitFluxChildren(context, limit, `Kustomization ${wanted.namespace}/${wanted.kustomization}`),
   ]);
+  return objects;
+}
+
+async function handOver(context: Context, wanted: Inputs): Promise<State> {
+  // Flux's health checks and Helm wait for the pods of a renamed PVC, so both must run together.
+  const either = new AbortController();
+  const call = { ...context, signal: AbortSignal.any([context.signal, either.signal]) };
+  const applying = awaitFlux(call, wanted);
+  const [objects] = await Promise.all([
+    applying,
+    completeRenames(call, wanted.renames, applying),
+  ]).finally(() => either.abort());
   // The commit may have added CRDs of Flux.
   await guardFromPruning(fluxKubeApi(context), wanted.namespace);
   const [{ writers }] = await Promise.all([
@@ -190,7 +205,10 @@ export const fluxHandOverResource: ResourceDefinition<Inputs, State> = {
   },
   incidental: ["tree"],
   // The engine records it without an update. Its removal is one, which waits for Flux.
-  settled: ({ stopped }) => (stopped === true ? ["stopped"] : []),
+  settled: (wanted) => [
+    ...(wanted.stopped === true ? (["stopped"] as const) : []),
+    ...settledRenames(wanted),
+  ],
   mirrored: [],
   id: ({ namespace, kustomization }) => `${namespace}/${kustomization}`,
 

@@ -4,10 +4,12 @@ import { downFluxControllers } from "../../../clients/flux/health";
 import { listFluxDeployments, readFlux, gitRepositoryForPath } from "../../../clients/flux/view";
 import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
+import type { PvcRename } from "../../../contract/renames";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
 import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
+import { beginRenames, completeRenames, settledRenames } from "./renames";
 import { fluxKubeApi, reportFlux, warnOfTroubles } from "./report";
 import { withFluxApiErrors } from "./sync";
 
@@ -25,16 +27,27 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
   await reportFlux(context, view, { tree: source === "" ? undefined : tree, source, isPushed });
 }
 
+/** With another Git server, one `up` comes before the merge, and one after it. */
+const isMerged = (renames: readonly PvcRename[]): boolean => renames.every(({ isOpen }) => isOpen);
+
 export const fluxWatchResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
   incidental: ["tree", "path", "isPushed"],
+  settled: settledRenames,
   mirrored: [],
   id: ({ cluster }) => cluster,
   drift: () => [],
   predict: () => ({}),
-  explain: () => "changes nothing in the cluster: it lets previews and status report on Flux",
+  explain: (_context, { inputs: { renames } }) => {
+    if (renames === undefined) {
+      return "changes nothing in the cluster: it lets previews and status report on Flux";
+    }
+    return isMerged(renames)
+      ? "waits until Flux has the commit, and gives the renamed PVCs their volumes"
+      : "holds the renamed PVCs. Run this up before the merge, and another one after it";
+  },
 
   async observe(context, wanted, recorded) {
     if (recorded === undefined || isApiStopped(context)) return recorded;
@@ -43,7 +56,11 @@ export const fluxWatchResource: ResourceDefinition<Inputs, State> = {
     return recorded;
   },
 
-  converge: () => Promise.resolve({}),
+  async converge(context, { renames }) {
+    await beginRenames(context, renames);
+    if (renames !== undefined && isMerged(renames)) await completeRenames(context, renames);
+    return {};
+  },
 
   remove: () => Promise.resolve(),
 };

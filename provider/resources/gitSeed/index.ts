@@ -13,6 +13,7 @@ import { within } from "../../../base/wait";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { findLossByFluxPrune } from "../flux/loss";
+import { beginRenames, completeRenames, settledRenames } from "../flux/renames";
 import { requestFluxFetch, readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
 import {
   LOOK_SECONDS,
@@ -267,7 +268,7 @@ async function converge(
   if (before !== undefined && before.password !== password) {
     await changeGitPassword(context, wanted, before);
   }
-  return withAwaitedGitServer(context, wanted, async (to) => {
+  const state = await withAwaitedGitServer(context, wanted, async (to) => {
     await to.server.ensureRepository(to.repository, branch, wanted.isPublic);
     const limits = within(context, context.workSeconds);
     const head = await branchHead(to);
@@ -278,6 +279,7 @@ async function converge(
       if (loss !== undefined) throw loss;
       if (relation === "ahead") context.log.warning(context.urn, aheadOf(wanted, head));
       await checkSecrets(limits, wanted, recorded, onServer);
+      await beginRenames(limits, wanted.renames);
       // Flux fetches the submodules with the commit.
       await pushSubmodules(limits, wanted, to.server);
       if (relation === "behind") await commits.push(limits, to);
@@ -294,6 +296,12 @@ async function converge(
     }
     return { status: "seeded", seeded: commit };
   });
+  // With our Flux, the hand-over completes them.
+  if (wanted.renames !== undefined && wanted.managesFlux !== true) {
+    await requestFluxFetch(within(context, LOOK_SECONDS), { ...SYNC, ...wanted.sync });
+    await completeRenames(context, wanted.renames);
+  }
+  return state;
 }
 
 export const gitSeedResource: ResourceDefinition<Inputs, State> = {
@@ -303,8 +311,12 @@ export const gitSeedResource: ResourceDefinition<Inputs, State> = {
   /** They differ between machines, and between commits with the same content. */
   incidental: ["directory", "commit"],
   // On another node, the server has another volume. Older versions did not record these inputs.
-  settled: (_wanted, _state, before) =>
-    (["node", "notApplied", "managesFlux"] as const).filter((key) => before?.[key] === undefined),
+  settled: (wanted, _state, before) => [
+    ...(["node", "notApplied", "managesFlux"] as const).filter(
+      (key) => before?.[key] === undefined,
+    ),
+    ...settledRenames(wanted),
+  ],
   mirrored: [],
   id: ({ namespace, service, repository }) => `${namespace}/${service}/${repository}`,
 

@@ -50,8 +50,8 @@ async function requestsWith(change: object, isPreview: boolean, isPushed = true)
 
 beforeAll(() => jest.spyOn(console, "log").mockImplementation(() => undefined));
 
-test("an unchanged commit costs no request", async () => {
-  expect(await requestsWith({}, false)).toBe(0);
+test("an unchanged commit costs one request, for open renames, and needs no answer", async () => {
+  expect(await requestsWith({}, false)).toBe(1);
 });
 
 test.each(Object.keys(SAME))("with another %s, only a preview needs no answer", async (key) => {

@@ -151,6 +151,18 @@ test("a component is complete only after its last resource", async () => {
   expect(lastResources.map((name) => before.get(name))).toEqual([0, 1, 2]);
 });
 
+test("the push gets the renames of PVCs, and Flux gets new variables only after it", async () => {
+  const origin = { from: "shop/data", by: "Namespace store", was: "Namespace shop" };
+  const state = { step: "bring", isCopied: false, isOpen: false } as const;
+  const renames = [{ claim: "store/data", volume: "pvc-1", ...origin, ...state }];
+  const read = (): SiteGitOps => ({ ...gitOps(), forecaster: () => Promise.resolve(renames) });
+  const { names, find } = await registered(undefined, false, read);
+  await until(() => names().includes("FluxHandOver flux"));
+  expect(inputsOf(find("GitSeed gitops"))["renames"]).toEqual(renames);
+  expect(inputsOf(find("FluxHandOver flux"))["renames"]).toEqual(renames);
+  expect(find("ConfigMap cluster-settings")?.getDependenciesList().join()).toContain("GitSeed");
+});
+
 test("the API has a secret digest of each value that only the plugin applies", async () => {
   const { digests } = inputsOf((await complete()).find("ClusterApi gitops"));
   const { value, ...signature } = propertiesOf(digests);

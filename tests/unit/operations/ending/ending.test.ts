@@ -149,32 +149,6 @@ describe("a PVC", () => {
     expect((await site.around(replace, { planned })).code).toBe(expected);
   });
 
-  const RELEASED = {
-    ...volumeNamed("pvc-1"),
-    spec: {
-      claimRef: { namespace: "shop", name: "data", uid: "deleted" },
-      persistentVolumeReclaimPolicy: "Retain",
-    },
-    status: { phase: "Released" },
-  };
-
-  test.each([
-    ["shop/data", [RELEASED], "reattach pvc-1 --pvc shop/data"],
-    ["shop/renamed", [RELEASED], "reattach pvc-1 --pvc shop/renamed"],
-    ["store/data", [], "pvc restore store/data --from shop/data"],
-    ["blog/posts", [RELEASED], undefined],
-  ])("that up replaces by an empty %s (%#) leads to: %s", async (title, volumes, command) => {
-    const [namespace, name] = title.split("/");
-    const change = () => {
-      replace(...volumes);
-      site.list(CLAIMS, claimOn("pvc-2", { namespace, name }));
-    };
-    const planned = { mayRemoveApps: true, isClaimChangePlanned: () => true };
-    const { code, text } = await site.around(change, { planned });
-    expect(text.match(/(reattach|pvc restore) .*/g)).toEqual(command ? [command] : null);
-    expect([code, text.startsWith("GREEN")]).toEqual([0, command === undefined]);
-  });
-
   test("of an ephemeral volume ends with its pod", async () => {
     site.list(CLAIMS, claimOn("pvc-1", { ownerReferences: [{ kind: "Pod", controller: true }] }));
     expect((await site.around(() => site.list(CLAIMS))).last).toMatch(/^GREEN/);
