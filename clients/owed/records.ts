@@ -156,7 +156,7 @@ const POLICY_SPEC = {
         `request.operation == 'UPDATE' && ${JSON.stringify(CHOICE_MARKS)}.all(mark, ` +
         "mark in oldObject.metadata.?annotations.orValue({}) || " +
         "!(mark in object.metadata.?annotations.orValue({})))",
-      message: "this PVC waits for its data. To see what brings it, run: pulumi-microvm status",
+      message: "this PVC waits for its data, and the status of pulumi-microvm says what brings it",
     },
   ],
 };
