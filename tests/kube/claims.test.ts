@@ -48,10 +48,10 @@ describe("the whole site", testWholeSite);
 describe("side by side", () => {
   testRestores();
   testWholeApps();
-  testRecoveries();
   testChoiceOfSnapshot();
   testPlacement();
   testBackups();
   testFiles();
   testMoves();
 });
+describe("a recovery", testRecoveries);

@@ -26,7 +26,7 @@ async function settle(space: BackupNamespace, planned: PlannedData[]) {
 }
 
 export function testRecoveries() {
-  test.concurrent("a recovery fills a PVC that an app makes later", async () => {
+  test("a recovery fills a PVC that an app makes later", async () => {
     const space = await BackupNamespace.create("recovered");
     await space.addClaim("db", { file: "rows" });
     await space.backUp();
@@ -50,7 +50,7 @@ export function testRecoveries() {
     await space.run("pvc accept recovered/pruned");
   });
 
-  test.concurrent("an undecided PVC stops its app until the owner chooses", async () => {
+  test("an undecided PVC stops its app until the owner chooses", async () => {
     const space = await BackupNamespace.create("undecided");
     await space.addClaim("db", { file: "present" });
     await space.addRestartingApp(["db"]);
@@ -67,7 +67,7 @@ export function testRecoveries() {
     expect(await listOwedData(cluster.objects, space.name)).toEqual([]);
   });
 
-  test.concurrent("a stored plan does not replace a volume that it has not seen", async () => {
+  test("a stored plan does not replace a volume that it has not seen", async () => {
     const space = await BackupNamespace.create("unseen");
     for (const name of ["seen", "other"]) await space.addClaim(name);
     const planned = [

@@ -44,7 +44,7 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
 
 // Rare ones: backups of abandoned controllers, marks of earlier releases, and a second loss during
 // a recovery.
-test.each([3029, 9410, 24812, 27538, 43415, 7032633, 7047805, 506885005451, 506885016044])(
+test.each([3029, 9410, 24812, 27538, 43415, 43940, 7032633, 7047805, 506885005451, 506885016044])(
   "history %i has no fault",
   (seed) => {
     expect(play(seed, REAL).faults).toEqual([]);

@@ -49,7 +49,9 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
     ...world.directories().map((each) => ({ ...each, id: each.volume })),
     ...(world.snapshots.get(claim) ?? []),
   ];
-  const source = findResult(claim, one);
+  // If a restored cluster has the record of a wait that has ended, the app has used that volume.
+  const { filled } = one.due.find(isOf(claim)) ?? world.cluster.waits.get(claim) ?? {};
+  const source = filled ?? findResult(claim, one);
   const result = copies.find(({ id }) => id === source)?.writes ?? [];
   if (source !== "" && !copies.some(({ id }) => id === source) && one.due.some(isOf(claim))) {
     report.faults.push("gives a claim data that is not there");
