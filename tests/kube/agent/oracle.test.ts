@@ -23,6 +23,8 @@ import type { App } from "./workload";
 const COUNT = Number(process.env["ORACLE_WORKLOADS"] ?? (SOAK ? 2000 : 24));
 const FIRST_SEED = Number(process.env["MODEL_SEED"] ?? 1);
 const NFS_TYPE = 0x6969;
+/** For so few files, these save a third of restic's time. */
+const CHEAP_RESTIC = { RESTIC_COMPRESSION: "off", GOMAXPROCS: "1", GOGC: "off" };
 
 const top = fs.mkdtempSync(join(tmpdir(), "pulumi-microvm-oracle-"));
 const current = new AsyncLocalStorage<Workload>();
@@ -87,7 +89,8 @@ async function backUp(workload: Workload, restic: Restic) {
 }
 
 async function check(workload: Workload, own: string): Promise<void> {
-  const access = createEmptyRepository(join(own, "repository"));
+  const { repository, credentials } = createEmptyRepository(join(own, "repository"));
+  const access = { repository, credentials: { ...credentials, ...CHEAP_RESTIC } };
   const restic = new Restic(access, { scratch: own, cache: false, signal });
   const results = await current
     .run(workload, () => backUp(workload, restic))
