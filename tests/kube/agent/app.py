@@ -17,6 +17,7 @@ SIZE_LIMIT = 2048
 # Beyond the size up to which the agent copies what it doubts.
 LARGE = 17 << 20
 mappings = {}
+removed_directories = {}
 
 
 def list_entries(top):
@@ -94,6 +95,15 @@ class Actions:
     def link(self):
         os.link(self._file(), self._name())
 
+    def link_many(self):
+        """The names of one file then do not fit into the arguments of one program."""
+        source, deep = self._file(), os.path.join(self.top, *[b"long" * 60] * 12)
+        # Two such paths, one renamed into the other, would be longer than Linux allows.
+        os.mkdir(self.top + b".has-deep-path")
+        os.makedirs(deep)
+        for number in range(48):
+            os.link(source, b"%s/%d" % (deep, number))
+
     def symlink(self):
         os.symlink(self.dice.choice([b"..", b"a", b"missing"]), self._name())
 
@@ -111,6 +121,16 @@ class Actions:
         name = gone[0] if gone else self._pick(stat.S_ISDIR)[len(self.top):].split(b"/")[1]
         ends = [os.path.join(self.top, name), os.path.join(self.away, name)]
         os.rename(*(reversed(ends) if gone else ends))
+
+    def remove_or_rebuild(self):
+        """Removes a directory, and builds it anew the next time, as an export does."""
+        path = removed_directories.pop(self.top, None)
+        if path is None:
+            removed_directories[self.top] = self._pick(stat.S_ISDIR)
+            shutil.rmtree(removed_directories[self.top])
+        else:
+            os.mkdir(path)
+            self._write(os.path.join(path, b"rebuilt"), "xb")
 
     def chmod(self):
         os.chmod(self._plain(), self.dice.choice([0o600, 0o755, 0o2770, 0o4711]))

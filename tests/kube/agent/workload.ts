@@ -33,10 +33,11 @@ export type App = ReturnType<typeof startApp>;
 
 const BUILDING = ["mkdir", "mkdir", "create", "create", "link", "symlink", "toggle_attribute"];
 const WRITING = ["append", "rewrite", "write_and_keep_time"];
-const MOVING = ["rename", "rename", "remove", "leave_or_return", "leave_or_return"];
+const MOVING = ["rename", "rename", "remove", "leave_or_return", "remove_or_rebuild"];
 /** A new pod has no mapping yet whose writes change no time. */
 const OF_NEW_POD = [...BUILDING, ...WRITING, ...MOVING, "mknod", "chmod", "chown"];
 const ALL = [...OF_NEW_POD, "write_mapped", "write_mapped", "write_mapped"];
+const TRICKY = ["leave_or_return", "remove_or_rebuild", "remove_or_rebuild", "link_many"];
 const EXCLUDES = [
   "--exclude=*.tmp",
   "--exclude=cache",
@@ -69,7 +70,7 @@ export class Workload {
     const dice = (this.dice = new Dice(Math.imul(seed, 0x9e3779b1)));
     this.disk = dice.pick(["local", "local", "local", "local", "full", "share"] as const);
     this.hasNewPod = dice.chance(0.3);
-    this.habits = dice.chance(0.5) ? ALL : [1, 2, 3].map(() => dice.pick(ALL));
+    this.habits = dice.pick([ALL, [1, 2, 3].map(() => dice.pick(ALL)), [dice.pick(TRICKY)]]);
     this.volumes = ["v1", "v2", "v3"].slice(0, dice.pick([1, 1, 1, 2, 2, 3])).map((name) => ({
       name,
       directory: join(top, name),
