@@ -55,7 +55,7 @@ afterAll(() => {
   jest.restoreAllMocks();
   app.stop();
   process.env["PATH"] = path;
-  sh("umount ext4 xfs", top);
+  sh("umount --lazy ext4 xfs", top);
   fs.rmSync(top, { recursive: true });
 });
 
@@ -121,6 +121,7 @@ test.concurrent.each(seeds)("workload %i is backed up as it was at one moment", 
     const story = [disk, JSON.stringify(volumes), ...log].join("\n");
     throw new Error(`${story}\n${String(error)}`, { cause: error });
   } finally {
-    fs.rmSync(own, { recursive: true });
+    // A restic that the agent has cancelled may still remove its lock.
+    fs.rmSync(own, { recursive: true, maxRetries: 20 });
   }
 });
