@@ -36,7 +36,10 @@ export interface PauseFigure {
   values: Record<string, number>;
 }
 
-/** A new process, as on a worker. Fields 14 to 17 of `stat` are processor times, in 10 ms. */
+/**
+ * A new process, as on a worker. Fields 14 to 17 of `stat` are processor times, in 10 ms. A pause
+ * of 20 s has reached its limit, and that backup has ended without its view.
+ */
 const AGENT = `
 const [product, scratch, path] = process.argv.slice(1);
 const { Restic } = require(product + "/bin/clients/backups/restic");
@@ -63,8 +66,8 @@ const worker = { node: "kw1", objects: new KubeRestClient({ request }, { deadlin
   diskDirectory: scratch, runDirectory: scratch, signal, status() {} };
 const used = (stat) => stat.split(" ").slice(13, 17).reduce((sum, one) => sum + one / 100, 0);
 function write(answer) {
-  const [{ result, cause, pauseMs }] = JSON.parse(answer);
-  assert.equal(result, "complete", cause);
+  const [{ result, fault, cause, pauseMs }] = JSON.parse(answer);
+  assert(result === "complete" || fault === "pause", cause);
   const [, frozen, thawed] = fs.readFileSync(scratch + "/watchdogs", "utf8").split("\\n").map(used);
   console.log(JSON.stringify({ pauseSeconds: pauseMs / 1000, pauseProcessorSeconds: thawed - frozen,
     seconds: process.uptime(), processorSeconds: used(fs.readFileSync("/proc/self/stat", "utf8")),

@@ -118,9 +118,15 @@ export class FileIndex {
   async findChanges(signal: AbortSignal): Promise<FileChanges> {
     const seen = new Uint8Array(this.size);
     const changed = new Map<string, string>();
+    let next = 0;
     const error = await walkFiles(this.directory, signal, (path, stamp) => {
-      const known = this.find(path);
-      if (known !== undefined) seen[known.number] = 1;
+      // The pause waits for this. Most entries come in the order of the index, and need no search.
+      const guess = this.at(next);
+      const known = guess.path === path && !this.repeated.has(next) ? guess : this.find(path);
+      if (known !== undefined) {
+        seen[known.number] = 1;
+        next = known.number + 1;
+      }
       if (!isSameStamp(known?.stamp, stamp)) changed.set(path, stamp);
     });
     const removed = new Set(Array.from(this.entries(seen), ({ path }) => path));
