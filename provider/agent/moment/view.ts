@@ -281,7 +281,8 @@ export class View {
 
   /** tar would keep the extended attributes that the app has removed, and inherited ones. */
   private renewDirectory(path: string): void {
-    const [target, fresh] = [pathBelow(this.tree, path), join(this.place, "fresh")];
+    const target = pathBelow(this.tree, path);
+    const fresh = join(this.place, "fresh");
     fs.mkdirSync(target, { recursive: true });
     fs.mkdirSync(fresh);
     const content = fs.opendirSync(target, { encoding: "latin1" });

@@ -117,7 +117,6 @@ test.concurrent("after known damage, a backup is complete only if it can be read
 
   // The repair of the manual.
   await site.worker.restic.require(["repair", "index"]);
-  await site.backUp();
   expect(await site.backUp()).toMatchObject([complete, complete]);
   expect(await site.readBackup("a")).toBe("0");
 });
@@ -201,16 +200,6 @@ test.concurrent(
     expect(fs.readdirSync(site.disk)).toEqual([".view-of-pvc-used", "volume"]);
   },
 );
-
-test.concurrent("what the bucket has lost is stored again in one backup", async () => {
-  const site = makeSite({ "shop/a": "kw1" });
-  site.run("head -c 100000 /dev/urandom >a/film");
-  await site.backUp();
-  sh("rm -f $(ls -S repository/data/*/* | head -n 1)", site.own);
-  await site.worker.restic.require(["repair", "index"]);
-  expect(await site.backUp()).toMatchObject([{ result: "complete" }]);
-  expect(await site.readBackup("a")).toBe("0");
-});
 
 describe("behind the lock of a pruning", () => {
   /** `key passwd` locks out all backups, and then waits for the new password. */

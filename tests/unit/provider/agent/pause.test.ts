@@ -1,6 +1,7 @@
 /** The pause, with plain files in place of control groups. */
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { DisturbedMoment } from "../../../../provider/agent/moment/job";
@@ -58,7 +59,7 @@ test("GUARD: the work does not start before the group is frozen", async () => {
 
 test("a container that ends during the pause writes nothing", async () => {
   const { group, options } = makeGroup("frozen 1\n");
-  const work = () => Promise.resolve(rmSync(group, { recursive: true }));
+  const work = () => rm(group, { recursive: true });
   await expect(whileFrozen([DB], options, work)).resolves.toBeUndefined();
 });
 
