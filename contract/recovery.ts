@@ -34,7 +34,7 @@ export const recoveryRecord = z.object({
   lostVms: z.array(z.string()),
   /** The cluster has kept a Ceph whose OSDs or monitors were all on those VMs. */
   isCephLost: z.boolean().optional(),
-  /** It is here only until an API answers. Then it moves to the cluster, as records of owed PVCs. */
+  /** It moves to the cluster, as records of owed PVCs, as soon as an API answers. */
   owed: z.array(plannedData).default([]),
   /** The steps of releases up to 0.18.0, which have let these PVCs start empty meanwhile. */
   claims: z.array(z.object({ claim: z.string(), action: z.string() })),

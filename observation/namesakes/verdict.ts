@@ -94,9 +94,9 @@ function findEndSeconds(
 
 /**
  * When a VM of an earlier release got its name: at the last mark without an identity on its host.
- * Up to 0.18.0, the mark of a successor has erased such marks there, and those elsewhere do not tell
- * a beginning from an end. Then the latest is taken for the VM's end, and the one before for its
- * beginning. That can be wrong: see the remarks of `chooseClusterLine`.
+ * Up to 0.18.0, the mark of a successor has erased such marks there, and those elsewhere do not
+ * tell a beginning from an end. Then the latest is taken for the VM's end, and the one before for
+ * its beginning. That can be wrong: see the remarks of `chooseClusterLine`.
  */
 function findBeginSeconds(
   vm: FoundVm,

@@ -126,7 +126,7 @@ export async function selectLostClaims(
   return { planned, unplanned: lost.filter((claim) => !known.includes(claim)) };
 }
 
-/** Call it when all apps are ready. A PVC that is missing then has left the tree since its backup. */
+/** Call it when all apps are ready. A PVC that is still missing has left the tree. */
 export async function forgetUnmadeClaims(recovery: Recovery): Promise<void> {
   const { terminal, record, plan } = recovery;
   if (record.owed.length === 0) return;

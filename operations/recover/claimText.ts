@@ -42,7 +42,8 @@ const IF_STILL_USED = "if an app still has it";
 export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): string {
   switch (planned.action) {
     case "restore": {
-      const source = `the backup of ${formatSnapshotTime(planned.snapshot.time)}${describePlace(planned)}`;
+      const time = formatSnapshotTime(planned.snapshot.time);
+      const source = `the backup of ${time}${describePlace(planned)}`;
       if (facts.cluster.state === "not read") return `from ${source}, if it is lost`;
       return isClaimCertain(planned.claim, facts)
         ? `from ${source}`

@@ -1,9 +1,9 @@
 /**
  * Chooses the worker of each PVC that gets a backup, and checks the room there. Pure.
  *
- * All local volumes of a pod are on one worker. So the PVCs of a namespace that have shared a worker
- * stay together, and no pod needs to be known. They return to that worker. Those for which it has
- * left the site or lacks the room go to the worker that has most room left.
+ * All local volumes of a pod are on one worker. So the PVCs of a namespace that have shared a
+ * worker stay together, and no pod needs to be known. They return to that worker. If it has left
+ * the site or lacks the room, they go to the worker that has most room left.
  */
 import { getOrCreate, sum } from "../../contract/collections";
 import { list } from "../../contract/plural";

@@ -91,7 +91,7 @@ function clusterRows({ survey, losses, backup }: RecoveryPlan): Row[] {
   ];
 }
 
-/** An offer of another command must not be the last line, or the question would seem to ask for it. */
+/** No offer of another command comes last, or the question would seem to ask for that. */
 function closingLines(plan: RecoveryPlan): string[] {
   const { losses, backup, claims, facts, isCephLost, remarks } = plan;
   const lines = [...describeUnusedData(claims, facts), ...remarks];

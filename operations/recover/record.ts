@@ -3,7 +3,7 @@ import { pvcTitle } from "../../clients/kube/volumes";
 import type { RecoveryRecord } from "../../contract/recovery";
 import type { OpenRecovery } from "./claimFacts";
 
-/** Takes no source from the record: no PVC has begun to get one, so a new plan is the better one. */
+/** Takes no source from the record. No PVC has begun to get one, so a new plan is better. */
 export function toOpenRecovery(record: RecoveryRecord): OpenRecovery {
   const { since, isClusterReplaced, owed, claims } = record;
   const unheld = [

@@ -148,6 +148,22 @@ describe.each([
     const reserved = volume("pv-2", { namespace: "demo", name }, { phase: "Available" });
     expect((await outcome([], [made], [released("pv-1", name), reserved])).refusal).toBeUndefined();
   });
+
+  test.each([{ kind: "backup", snapshot: "1" }, { kind: "undecided" }, { kind: "empty" }])(
+    "is passed over if a recovery owes it data: $kind",
+    async (source) => {
+      const key = "pulumi-microvm/owed-data";
+      const owed = JSON.stringify({ claim: { namespace: "demo", name }, source });
+      const record = {
+        apiVersion: "admissionregistration.k8s.io/v1",
+        kind: "ValidatingAdmissionPolicyBinding",
+        metadata: { name: "owed-1", labels: { [key]: "true" }, annotations: { [key]: owed } },
+      };
+      const found = await outcome([], [made], [...cluster, record]);
+      expect(found).toMatchObject({ refusal: undefined, gets: [], warnings: [] });
+      expect(found.text).not.toMatch(/empty|reattach/);
+    },
+  );
 });
 
 test.each([

@@ -90,7 +90,7 @@ describe("FluxHandOver", () => {
     expect(patches).toEqual([`PATCH ${REPOSITORY}`, `PATCH ${KUSTOMIZATION}`]);
   });
 
-  test("in a recovery, does not wait for health checks of pods that wait for their data", async () => {
+  test("in a recovery, does not await the health of pods that wait for their data", async () => {
     const conditions = [{ type: "Healthy", status: "Unknown" }];
     const spec = { sourceRef: { kind: "GitRepository", name: "flux-system" } };
     reconciles({ spec, status: { conditions, lastAttemptedRevision: `main@sha1:${COMMIT}` } });
