@@ -180,7 +180,7 @@ function toBinding(owed: OwedData): object {
   };
 }
 
-/** The PVC's namespace may not exist yet, so a dry run for a volume shows that the binding holds. */
+/** The PVC's namespace may not exist yet, so a dry run for a volume tests the binding. */
 function awaitEnforcement({ objects, call }: OwedWork, claim: PvcName): Promise<void> {
   const name = pvcTitle(claim);
   const spec = { capacity: { storage: "1" }, accessModes: ["ReadWriteOnce"], nfs: NOWHERE };

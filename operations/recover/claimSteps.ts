@@ -94,7 +94,8 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData
       const isBegun = plan.facts.owed.some((one) => one.claim === pvcTitle(claim) && one.isBegun);
       if (source.kind === "backup" && !filled && !isBegun) await discardInterim(work, claim);
     }
-    const { waiting, failures } = await settleNamespaces(work, planned, terminal.print);
+    const print = (line: string): void => terminal.print(line);
+    const { waiting, failures } = await settleNamespaces(work, planned, print);
     return { waiting: [...waiting, ...unplanned], unplanned, failures };
   });
   const failures = [...given.failures.values()];

@@ -67,6 +67,10 @@ const claimLines = (changes: Partial<ClaimFacts>, isCephLost = false) =>
     /later changes are lost|\nIf you go on/,
   )[1];
 
+const waits = (claim: string) =>
+  `The pods of ${claim} wait until you choose. ` +
+  `To let it start empty: pulumi-microvm pvc accept ${claim}`;
+
 const RESTORED_TWICE = [backup(2, 1), backup(4, 3, true), backup(6, 5, true)];
 const YOUNG_APPS = {
   stated: ["db/data-pg-0", "db/data-pg-1"],
@@ -108,8 +112,8 @@ These directories may have an app's newest data. They stay, to be reattached aft
   kw1: /var/pvc-c, 8KiB, last write 2027-01-09 00:00 UTC, used by the pod wiki/docs-8c94dd49d-pbd27
     To see the files: pulumi-microvm ssh kw1 ls -l /var/pvc-c
     When their PVC exists, the recovery ends with the command to reattach them.
-The pods of db/data-pg-0 wait until you choose. To let it start empty: pulumi-microvm pvc accept db/data-pg-0
-The pods of db/data-pg-1 wait until you choose. To let it start empty: pulumi-microvm pvc accept db/data-pg-1`);
+${waits("db/data-pg-0")}
+${waits("db/data-pg-1")}`);
 });
 
 test("a release has its row beside another young PVC of its namespace", () => {

@@ -175,7 +175,7 @@ describe("a PVC that gets a backup", () => {
   });
 });
 
-test("the room of a new worker is its size, and that of another what is free or added", async () => {
+test("a new worker has its size as room, and another what is free or added", async () => {
   jest.mocked(askMember).mockResolvedValue({ answer: Promise.resolve({ spareKiB: 1024 ** 2 }) });
   const volumes = [
     { name: "var", mountPoint: "/var", sizeMiB: 1024, image: "/var.img" },

@@ -91,7 +91,10 @@ export class History {
     const snapshots = (world.snapshots.get(claim) ?? []).map(({ id }) => id);
     const id = this.dice.pickIfAny([...released, ...snapshots]);
     if (id === undefined) return;
-    if (world.hasEarlierRelease || this.dice.chance(0.6)) return world.choose(claim, id);
+    if (world.hasEarlierRelease || this.dice.chance(0.6)) {
+      world.choose(claim, id);
+      return;
+    }
     this.report.log.push("  killed");
     const isVolume = released.includes(id);
     world.owe(claim, {
