@@ -42,6 +42,8 @@ export type DataSource = z.infer<typeof dataSource>;
 export const owedDataSchema = z.object({
   claim: z.object({ namespace: z.string(), name: z.string() }),
   source: dataSource,
+  /** How many PVCs of its namespace have begun to wait with it, itself included. */
+  together: z.int().optional(),
   /** The volume that the source has become, once it has all data. */
   filled: z.string().optional(),
   /** The volume that the PVC had when the wait began. It is retained. */
@@ -77,6 +79,6 @@ export function describeDataSource(source: DataSource): string {
   }
 }
 
-/** It continues each kind of wait. */
-export const continueOwedDataCommand = (namespace: string): string =>
-  ownCommand(`pvc restore ${namespace}`);
+/** The command that continues this wait. */
+export const continueOwedDataCommand = (owed: Pick<OwedData, "claim" | "source">): string =>
+  ownCommand(isOfRename(owed) ? "up" : `pvc restore ${owed.claim.namespace}`);

@@ -18,6 +18,8 @@ export const LOCK_HOLDER_ENV = "PULUMI_MICROVM_LOCK_HOLDER";
 const plannedData = owedDataSchema.pick({ claim: true, source: true, filled: true }).extend({
   /** The volume that the plan has seen as the PVC's. */
   seenVolume: z.string().optional(),
+  /** A pod could mount that volume, which has outdated data. */
+  isMountable: z.boolean().optional(),
   /** The plan has seen that the PVC waits already. */
   wasOwed: z.boolean(),
 });

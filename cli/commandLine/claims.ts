@@ -116,9 +116,10 @@ export function addClaimCommands(program: Command, context: CliContext): void {
       "if you want no restore: keep the present data of a PVC, end its wait, and back it up",
     )
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
-    .action(async (names: PvcName[]) => {
+    .option("-y, --yes", "do not ask before a PVC starts empty")
+    .action(async (names: PvcName[], flags: { yes?: boolean }) => {
       const { claimsAcceptCommand } = await import("../../operations/backups/claims/accept.js");
-      end(await claimsAcceptCommand(terminal, names, await shared()));
+      end(await claimsAcceptCommand(terminal, names, await withStack(flags)));
     });
   addReattachCommand(claims, context);
 }

@@ -28,6 +28,7 @@ import type { KubePvc, PvcName } from "../kube/volumes";
 import { listOwedData, oweData, updateOwedData } from "./records";
 import type { OwedRecord, OwedWork } from "./records";
 import { repeatRounds } from "./rounds";
+import type { Waiting } from "./rounds";
 import { toSavedClaim } from "./savedClaim";
 
 /** The pods that keep one of these PVCs of a namespace from going. Holders are among them. */
@@ -55,28 +56,39 @@ export async function holdOwedClaims(
   listed: readonly string[],
   names?: readonly string[],
 ): Promise<OwedRecord[]> {
+  await repeatRounds(work, namespace, () => beginHold(work, namespace, listed, names));
+  return (await listOwedData(work.objects, namespace)).filter((one) => isNamed(one, names));
+}
+
+const isNamed = ({ claim }: OwedRecord, names: readonly string[] | undefined): boolean =>
+  names?.includes(claim.name) ?? true;
+
+/** Takes both steps, but does not wait. No further pod can mount these PVCs then. */
+export async function beginHold(
+  work: OwedWork,
+  namespace: string,
+  listed: readonly string[],
+  names?: readonly string[],
+): Promise<Waiting> {
   const { objects } = work;
-  let records: OwedRecord[] = [];
-  await repeatRounds(work, namespace, async () => {
-    const all = await listOwedData(objects, namespace);
-    records = all.filter(({ claim }) => names?.includes(claim.name) ?? true);
-    const leaving = await selectLeavingClaims(objects, records);
-    if (leaving.size === 0) return undefined;
-    const claims = [...leaving.values()].map(({ metadata }) => metadata);
-    const pods = await listPodsHolding(objects, claims);
-    refuseUnlistedPods(pods, listed);
-    if (await oweSiblingsTheirVolumes(work, pods, all)) return "keeping the PVCs of the pods";
-    for (const [record, claim] of leaving) await keepClaim(objects, record, claim);
-    for (const claim of claims.filter(({ deletionTimestamp }) => !deletionTimestamp)) {
-      await objects.delete(pvcApiPath(claim), claim.uid);
-    }
-    // The scheduler gives no node to a pod whose PVC is being deleted.
-    for (const { name, uid } of pods) {
-      await objects.delete(`${podsApiPath(namespace)}/${name}`, uid);
-    }
-    return `waiting for the pods of ${namespace} to end`;
-  });
-  return records;
+  const all = await listOwedData(objects, namespace);
+  const leaving = await selectLeavingClaims(
+    objects,
+    all.filter((one) => isNamed(one, names)),
+  );
+  if (leaving.size === 0) return undefined;
+  const claims = [...leaving.values()].map(({ metadata }) => metadata);
+  const pods = await listPodsHolding(objects, claims);
+  refuseUnlistedPods(pods, listed);
+  if (await oweSiblingsTheirVolumes(work, pods, all))
+    return beginHold(work, namespace, listed, names);
+  for (const [record, claim] of leaving) await keepClaim(objects, record, claim);
+  for (const claim of claims.filter(({ deletionTimestamp }) => !deletionTimestamp)) {
+    await objects.delete(pvcApiPath(claim), claim.uid);
+  }
+  // The scheduler gives no node to a pod whose PVC is being deleted.
+  for (const { name, uid } of pods) await objects.delete(`${podsApiPath(namespace)}/${name}`, uid);
+  return `waiting for the pods of ${namespace} to end`;
 }
 
 async function selectLeavingClaims(

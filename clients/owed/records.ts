@@ -83,7 +83,7 @@ export async function getOwedData(
  */
 export async function oweData(
   work: OwedWork,
-  all: readonly Pick<OwedData, "claim" | "source" | "saved">[],
+  all: readonly Pick<OwedData, "claim" | "source" | "saved" | "together">[],
 ): Promise<OwedRecord[]> {
   if (all.length === 0) return [];
   const { objects } = work;
@@ -93,17 +93,19 @@ export async function oweData(
       if (!isConflict(error)) throw error;
       return patchObject(objects, `${POLICIES_API}/${POLICY}`, { spec: POLICY_SPEC });
     });
+  const found = await Promise.all(all.map(({ claim }) => getOwedData(objects, claim)));
+  // If one PVC begins anew, the app may have written to the filled volumes of the others.
+  const isRepeat = found.every(Boolean);
   const records = await Promise.all(
-    all.map(async ({ claim: { namespace, name }, source, saved }) => {
-      const claim = { namespace, name };
-      const earlier = await getOwedData(objects, claim);
+    all.map(async ({ claim: { namespace, name }, source, saved, together }, index) => {
+      const earlier = found[index];
       if (earlier === undefined) {
-        return parseRecord(
-          await objects.create(OWED_DATA_API, toBinding({ claim, source, saved })),
-        );
+        const binding = toBinding({ claim: { namespace, name }, source, saved, together });
+        return parseRecord(await objects.create(OWED_DATA_API, binding));
       }
-      const isSame = JSON.stringify(earlier.source) === JSON.stringify(source);
-      return isSame ? earlier : updateOwedData(objects, earlier, { source, filled: undefined });
+      const isSame = isRepeat && JSON.stringify(earlier.source) === JSON.stringify(source);
+      const changes = { source, together, filled: undefined };
+      return isSame ? earlier : updateOwedData(objects, earlier, changes);
     }),
   );
   await Promise.all(records.map(({ claim }) => awaitEnforcement(work, claim)));

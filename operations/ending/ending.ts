@@ -97,17 +97,11 @@ async function judgeSite({ site, ending, apps, known }: AwaitedSite): Promise<Ex
     isLeftover(one)
       ? !failed.includes(one.object)
       : one.topic !== "app" || !looksAtApps(site, ending);
-  // The bucket and the baseline know more about the data of a PVC than its new volume shows.
-  const isSaid = ({ topic, object }: StackFinding): boolean =>
-    topic === "data" && [...ofSite, ...apps.regressions].some((one) => one.object === object);
   // The fault of Flux names the Kustomization for which the wait was in vain.
   const isExplained = ({ topic, object }: StackFinding): boolean =>
     topic === "app" &&
     ofSite.some((one) => one.topic === "health" && one.what.includes(`: ${object} `));
-  const others = [
-    ...ofSite.filter(isNews),
-    ...apps.others.filter((one) => !isSaid(one) && !isExplained(one)),
-  ];
+  const others = [...ofSite.filter(isNews), ...apps.others.filter((one) => !isExplained(one))];
   return printEnding(site, ending, { ...apps, others });
 }
 

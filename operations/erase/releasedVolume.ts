@@ -58,7 +58,7 @@ async function refuseOwedVolume(objects: ObjectApi, name: string): Promise<void>
   throw new ProviderError(
     "input",
     `the volume ${name} is needed while the PVC ${pvcTitle(owed.claim)} waits for its data`,
-    `First end that wait: ${continueOwedDataCommand(owed.claim.namespace)}`,
+    `First end that wait: ${continueOwedDataCommand(owed)}`,
   );
 }
 

@@ -2,12 +2,10 @@
 import { isDeepStrictEqual } from "node:util";
 import { hasReason } from "../../base/errors";
 import type { ProviderError } from "../../base/errors";
-import { within } from "../../base/wait";
 import { adviseOnDirectories, describeDirectory } from "../../clients/apps/directories";
 import type { VolumeDirectory } from "../../clients/apps/directories";
 import { withLikelyClaims } from "../../clients/apps/directoryOwners";
 import { isVolumeBound, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
-import { holdOwedClaims } from "../../clients/owed/hold";
 import { forgetOwedData, listOwedData } from "../../clients/owed/records";
 import { readOwedClaim } from "../../clients/owed/savedClaim";
 import { ownCommand } from "../../contract/commands";
@@ -18,7 +16,7 @@ import type { PlannedData } from "../../contract/recovery";
 import { owePlannedData, storeDataOfRecovery } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
 import { findStrayDirectories } from "../../observation/directories";
-import { discardInterim } from "../backups/claims/interim";
+import { discardInterim } from "../backups/volumes/interim";
 import { withClaimWork } from "../backups/claims/work";
 import type { ClaimWorkWithHosts } from "../backups/claims/work";
 import { findGiteaDirectory } from "../stack/giteaClaim";
@@ -26,7 +24,6 @@ import { withSiteHosts } from "../stack/siteHosts";
 import { asFault, asWarning } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { CliError, EXIT } from "../terminal/errors";
-import { findVolumeOfClaim } from "./claimFacts";
 import { describeClaimFate, describeOtherData, offerToGoOn } from "./claimText";
 import { settleNamespaces } from "./cluster/claims";
 import { surveyVolumes } from "./cluster/volumes";
@@ -35,7 +32,6 @@ import type { Recovery } from "./runs";
 import { surveySiteMembers } from "./site";
 
 const POD_START_MS = 600_000;
-const HOLD_SECONDS = 60;
 const STRAYS =
   "These directories stay on their disks without a volume. They may have an app's newest data:";
 
@@ -54,31 +50,14 @@ const withWork = <T>(site: Recovery, use: (work: ClaimWorkWithHosts) => Promise<
     withClaimWork(context, (work) => use({ ...work, podStartMs: POD_START_MS })),
   );
 
-/**
- * Stores the records in a cluster that runs. Any other gets them when its API first answers. An app
- * that could run on its present volume stops now. The others keep their PVCs until `up` has run,
- * so that Flux can delete those that have left the tree.
- */
+/** Stores the records in a cluster that runs. Any other gets them when its API first answers. */
 export async function holdClaims(recovery: Recovery): Promise<void> {
-  const { model, record, plan } = recovery;
-  if (record.owed.length === 0) return;
-  const members = await withSiteHosts(recovery, (context) => surveySiteMembers(context, model));
-  const controller = members.find(({ answers }) => answers);
-  if (controller === undefined) return;
-  await withWork(recovery, async (work) => {
-    await storeDataOfRecovery(work.call, controller.host);
-    for (const { claim } of record.owed) {
-      if (findVolumeOfClaim(pvcTitle(claim), plan.facts)?.isMountable !== true) continue;
-      // A pod on a worker that is down ends only after `up`. The later step names what is left.
-      await holdOwedClaims(
-        { ...work, call: within(work.call, HOLD_SECONDS) },
-        claim.namespace,
-        [],
-        [claim.name],
-      ).catch((error: unknown) => {
-        if (!hasReason(error, "deadline", "unconfirmed")) throw error;
-      });
-    }
+  if (recovery.record.owed.length === 0) return;
+  await withSiteHosts(recovery, async (context) => {
+    const controller = (await surveySiteMembers(context, recovery.model)).find(
+      (one) => one.answers,
+    );
+    if (controller !== undefined) await storeDataOfRecovery(context, controller.host);
   });
 }
 
@@ -159,7 +138,7 @@ export async function findDataStillMissing(
   }
   for (const { claim, source } of await withWork(recovery, (work) => listOwedData(work.objects))) {
     const waits = `${pvcTitle(claim)} still waits for ${describeDataSource(source)}`;
-    const { what, remedy = `To go on: ${continueOwedDataCommand(claim.namespace)}` } =
+    const { what, remedy = `To go on: ${continueOwedDataCommand({ claim, source })}` } =
       failures.get(claim.namespace) ?? {};
     faults.set(pvcTitle(claim), [what ? `${waits}: ${what}` : `${waits}.`, remedy]);
   }

@@ -10,7 +10,7 @@ import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
 import { searchMemberDisks } from "../../observation/directories";
 import type { SiteModel } from "../../site/model";
-import { interimName, selectInterimVolumes } from "../backups/claims/interim";
+import { interimName, selectInterimVolumes } from "../backups/volumes/interim";
 import { listClaimBackups } from "../backups/cluster/search";
 import type { BackupSearch, ClaimBackupsInBucket } from "../backups/cluster/search";
 import { giteaClaimInSite } from "../../site/gitops/giteaClaim";
@@ -19,6 +19,7 @@ import type { ClaimFacts, FoundDirectory } from "./claimFacts";
 import { surveyVolumes } from "./cluster/volumes";
 import type { LostStorage, SurveyedVolume } from "./cluster/volumes";
 import { judgeLocalClaims, observeWorkerRoom } from "./observeRoom";
+import { followRenamedClaims } from "./renamedClaims";
 
 /** The volumes that the recovered cluster will have. */
 export interface KnownVolumes extends Pick<ClaimFacts, "cluster" | "owed"> {
@@ -87,6 +88,10 @@ export async function observeClaimFacts(
     owed,
     recovery,
     ...backups,
+    snapshots: await followRenamedClaims(backups.snapshots, objects, {
+      stated: [...classes.keys()],
+      known: [...volumes, ...owed].map(({ claim }) => claim),
+    }),
     ...disks,
     workers: await observeWorkerRoom(context, search.model, known.all, lostVms),
     isLocal: await judgeLocalClaims(search.model, objects, classes),

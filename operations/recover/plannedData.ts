@@ -13,11 +13,13 @@ export const listPlannedData = (fates: readonly ClaimFate[], facts: ClaimFacts):
     const source = chooseDataSource(fate, facts);
     if (source === undefined) return [];
     const ready = fate.action === "resume" ? fate.owed.ready : undefined;
+    const seen = findVolumeOfClaim(fate.claim, facts);
     return {
       claim: splitPvcTitle(fate.claim),
       source,
       filled: source.kind === "volume" ? undefined : ready,
-      seenVolume: findVolumeOfClaim(fate.claim, facts)?.name,
+      seenVolume: seen?.name,
+      ...(seen?.isMountable && { isMountable: true }),
       wasOwed: isOwed(fate.claim, facts),
     };
   });

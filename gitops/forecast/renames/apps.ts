@@ -8,7 +8,15 @@ import type { ChangeCandidate } from "../applications";
 import { STATEFUL_SET, deletesPvcsWhenScaled, listPvcsOfReplicas } from "../claims";
 import { installedManifests } from "../dependents";
 import type { FluxDraft } from "../draft";
-import { HELM_RELEASE, PVC_KIND, PV_KIND, idOf, isForOtherCluster, isKind } from "../inventory";
+import {
+  HELM_RELEASE,
+  NAMESPACE_KIND,
+  PVC_KIND,
+  PV_KIND,
+  idOf,
+  isForOtherCluster,
+  isKind,
+} from "../inventory";
 import type { Ref } from "../inventory";
 import { releaseTarget } from "../releases";
 import { identityOf } from "./words";
@@ -111,8 +119,20 @@ export async function listNewMakers(
       makers.push({ ref, object, namespace: ref.namespace, claims, isNew });
     }
   }
+  // An operator can make PVCs in a namespace that has none of these.
+  for (const { ref, content } of changed.filter((one) => isKind(one.ref, NAMESPACE_KIND))) {
+    const namespace = ref.name;
+    if (makers.some((one) => one.namespace === namespace) || (await live.get(ref))) continue;
+    makers.push({ ref, object: content.object, namespace, claims: [], isNew: true });
+  }
   return makers;
 }
+
+/** By convention, the PVCs of a chart have the name of its HelmRelease or release in their own. */
+export const isNamedAfterRelease = (release: JsonMap, claim: string): boolean =>
+  [kubeKey(release).name, releaseTarget(release).releaseName].some(
+    (name) => name !== undefined && `-${claim}-`.includes(`-${name}-`),
+  );
 
 /** The volumes that no PVC has. */
 export interface FreeVolumes {

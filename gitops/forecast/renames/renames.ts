@@ -13,7 +13,6 @@
 import { pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
-import { continueOwedDataCommand } from "../../../contract/owedData";
 import type { OwedData } from "../../../contract/owedData";
 import { shortList } from "../../../contract/plural";
 import { RENAMED_FROM, START_EMPTY } from "../../../contract/renames";
@@ -32,6 +31,7 @@ import { releaseTarget } from "../releases";
 import { canOutliveClaim } from "../retention";
 import {
   claimRef,
+  isNamedAfterRelease,
   listClaimsOf,
   listFreeVolumes,
   listLeftClaims,
@@ -140,7 +140,10 @@ async function listSources(
 }
 
 /** The name that a word gives to a PVC. Undefined if it says nothing about that PVC. */
-function renameClaim({ ref, object, former }: RenameWord, old: Ref): Ref | undefined {
+export function renameClaim(
+  { ref, object, former }: Omit<RenameWord, "label">,
+  old: Ref,
+): Ref | undefined {
   if (isKind(ref, NAMESPACE_KIND)) {
     return old.namespace === former.name ? claimRef(ref.name, old.name) : undefined;
   }
@@ -247,7 +250,7 @@ async function addRename(facts: Facts, word: RenameWord, move: Move, was: string
   }
   const fault = await whyUnmovable(draft, word, source);
   if (fault !== undefined || volume === undefined) {
-    const command = continueOwedDataCommand(source.ref.namespace);
+    const command = ownCommand(`pvc restore ${source.ref.namespace}`);
     const [what, remedy] = fault ?? [`names ${from}, which waits for data`, `First run ${command}`];
     words.refuse(word.ref, what, remedy);
     return;
@@ -297,20 +300,21 @@ async function hasNoManifest({ draft, left }: Facts, ref: Ref): Promise<boolean>
   );
 }
 
-/** By convention, the PVCs of a chart have the name of the HelmRelease in their own. */
-const makesClaim = ({ claims, ref }: NewMaker, name: string): boolean =>
-  claims?.includes(name) ?? `-${name}-`.includes(`-${ref.name}-`);
+const makesClaim = ({ claims, object }: NewMaker, name: string): boolean =>
+  claims?.includes(name) ?? isNamedAfterRelease(object, name);
 
 /**
  * Gives a new PVC that has a word the last released volume of its former name, or of its own.
- * Returns a line for each one that has such a volume, but no word.
+ * Returns a line for each one that has such a volume, but no word. `start-empty` is none here: an
+ * object that a revert brings back can have it from long ago.
  */
 function pairReleasedVolumes(facts: Facts): string[] {
   const { words, makers, released, sources, chosen, renames } = facts;
   const settled = new Set([...chosen, ...renames.keys(), ...sources.map(({ from }) => from)]);
   const lines: string[] = [];
-  for (const maker of makers.filter(({ ref, namespace }) => !words.startsEmpty(ref, namespace))) {
-    const word = words.ofMaker(maker);
+  for (const maker of makers) {
+    const startsEmpty = words.startsEmpty(maker.ref, maker.namespace);
+    const word = startsEmpty ? undefined : words.ofMaker(maker);
     for (const { volume, claim: old } of released) {
       const to = (word && renameClaim(word, old)) ?? old;
       const claim = pvcTitle(to);
@@ -321,6 +325,7 @@ function pairReleasedVolumes(facts: Facts): string[] {
       settled.add(claim);
       if (word === undefined) {
         lines.push(`  ${words.locate(maker.ref)}: ${claim} had the released volume ${volume}`);
+        lines.push(`    To start empty, first erase that: ${ownCommand(`purge ${volume}`)}`);
         continue;
       }
       const by = identityOf(word.object);
@@ -345,6 +350,11 @@ function describeEmptyStarts(facts: Facts, returning: readonly string[]): string
   for (const maker of lost.length === 0 ? [] : makers) {
     const { ref, namespace, claims, isNew } = maker;
     if (!isNew || words.startsEmpty(ref, namespace)) continue;
+    if (isKind(ref, NAMESPACE_KIND)) {
+      const isUnclear = !words.ofNamespace(maker) && lost.some((one) => isOfOperator(facts, one));
+      if (isUnclear) empty.push(`  ${words.locate(ref)}: any PVC in it would start empty`);
+      continue;
+    }
     const titles = claims?.map((name) => pvcTitle({ namespace, name }));
     const open = titles?.filter((one) => !decided.includes(one));
     const isGrown = isKind(ref, STATEFUL_SET) && hasRenamedReplica(maker, brought);
@@ -361,13 +371,19 @@ function describeEmptyStarts(facts: Facts, returning: readonly string[]): string
     ...returning,
     "Add one of these annotations to each such object, or to its Namespace:",
     `  ${RENAMED_FROM}: FORMER_NAME   brings the data. If it returns, write its own name`,
-    `  ${START_EMPTY}: "true"`,
+    ...(empty.length > 0 ? [`  ${START_EMPTY}: "true"`] : []),
     ...words.inherited.map(
       (ref) =>
         `${objectLabel(ref)} has ${START_EMPTY} from before. Remove it in an earlier commit.`,
     ),
     `A HelmRelease must also keep its release name: ${DOCS}/gitops.md#rename-an-app`,
   ];
+}
+
+/** Whether no object of the tree has made this PVC. */
+function isOfOperator({ draft, left }: Facts, claim: string): boolean {
+  const maker = left.get(claim);
+  return maker === undefined || !draft.listed.has(idOf(kubeKey(maker)));
 }
 
 /** A word that finds no data is harmless in a new cluster, but not beside PVCs that are left. */
@@ -392,8 +408,12 @@ function hasRenamedReplica({ claims = [], namespace }: NewMaker, brought: PvcRen
 }
 
 /** Whether a new release is one that the owner has moved, with whatever PVCs it had. */
-function continues({ words, renames, releases }: Facts, { object, namespace }: NewMaker): boolean {
+function continues({ words, renames, releases, chosen }: Facts, maker: NewMaker): boolean {
+  const { object, namespace } = maker;
   if ([...renames.values()].some(({ by }) => by === identityOf(object))) return true;
+  // A recovery has decided its data.
+  const decided = chosen.map(splitPvcTitle).filter((one) => one.namespace === namespace);
+  if (decided.some(({ name }) => makesClaim(maker, name))) return true;
   const former = words.ofNamespace({ namespace })?.former.name;
   return former !== undefined && releases.some((old) => isReleaseIn(old, object, former));
 }

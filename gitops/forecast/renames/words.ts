@@ -42,6 +42,19 @@ export function identityOf(object: JsonMap): string {
   return `release ${targetNamespace}/${releaseName}`;
 }
 
+/** A bare NAME is in the former namespace, if one of the `words` renames that of the object. */
+export function parseFormerName(
+  ref: Ref,
+  value: string,
+  words: readonly Pick<RenameWord, "ref" | "former">[],
+): Ref {
+  const outer = words.find(
+    (one) => isKind(one.ref, NAMESPACE_KIND) && one.ref.name === ref.namespace,
+  );
+  const [name = "", namespace = outer?.former.name ?? ref.namespace] = value.split("/").reverse();
+  return { ...ref, namespace, name };
+}
+
 export class OwnerWords {
   readonly renames: RenameWord[] = [];
   /** One line for each wrong word, and one for its remedy. */
@@ -109,10 +122,12 @@ export class OwnerWords {
     }
     if (annotationOf(await this.draft.live.get(ref), key) === value) return;
     if (key === RENAMED_FROM) {
-      const [name = "", namespace = this.ofNamespace(ref)?.former.name ?? ref.namespace] = value
-        .split("/")
-        .reverse();
-      this.renames.unshift({ ref, object, label, former: { ...ref, namespace, name } });
+      this.renames.unshift({
+        ref,
+        object,
+        label,
+        former: parseFormerName(ref, value, this.renames),
+      });
     } else if (await this.isInherited(ref)) this.inherited.push(ref);
     else this.empty.add(idOf(ref));
   }

@@ -14,25 +14,33 @@ import { listOwedData } from "../../../clients/owed/records";
 import type { OwedRecord } from "../../../clients/owed/records";
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
-import { dueVolume } from "../../../contract/owedData";
-import { EXIT } from "../../terminal/errors";
+import { describeDataSource, dueVolume } from "../../../contract/owedData";
+import { CliError, EXIT } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
+import { askYesNo } from "../../terminal/question";
 import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { withClaims } from "./command";
-import { giveUpOwedData } from "./settle";
+import { findVolumeToKeep, giveUpOwedData } from "./settle";
 import type { ClaimWork, ClaimWorkWithHosts } from "./work";
 
 export function claimsAcceptCommand(
   terminal: Terminal,
   names: readonly PvcName[],
-  flags: StackFlags,
+  flags: StackFlags & { yes?: boolean },
 ): Promise<ExitCode> {
   return withClaims(terminal, flags, async (work) => {
     const titles = names.map(pvcTitle);
     const owed = (await listOwedData(work.objects)).filter(({ claim }) =>
       titles.includes(pvcTitle(claim)),
     );
+    const losses = await describeEmptyStarts(work, owed);
+    if (losses.length > 0) {
+      terminal.note(losses.join("\n"));
+      const agrees =
+        flags.yes || (await askYesNo("Go on?", "Pass --yes.", false, work.call.signal));
+      if (!agrees) throw new CliError("nothing was changed", EXIT.usage);
+    }
     for (const namespace of new Set(owed.map(({ claim }) => claim.namespace))) {
       const own = owed.filter(({ claim }) => claim.namespace === namespace);
       await endWait(work, own);
@@ -47,13 +55,30 @@ export function claimsAcceptCommand(
   });
 }
 
+async function describeEmptyStarts(
+  work: ClaimWorkWithHosts,
+  records: readonly OwedRecord[],
+): Promise<string[]> {
+  const lines: string[] = [];
+  for (const one of records) {
+    if ((await findVolumeToKeep(work, one)) !== undefined || (await hasItsData(work, one)))
+      continue;
+    const source = describeDataSource(one.source);
+    lines.push(`${pvcTitle(one.claim)} has no former data, so it starts empty, without ${source}.`);
+  }
+  return lines;
+}
+
+async function hasItsData({ objects }: ClaimWork, record: OwedRecord): Promise<boolean> {
+  const claim = await getPvc(objects, record.claim);
+  return claim !== undefined && claim.spec.volumeName === dueVolume(record);
+}
+
 /** If a command was killed after all had got their data, the app may have written to that. */
 async function endWait(work: ClaimWorkWithHosts, records: readonly OwedRecord[]): Promise<void> {
-  const hasItsData = async (record: OwedRecord): Promise<boolean> => {
-    const claim = await getPvc(work.objects, record.claim);
-    return claim !== undefined && claim.spec.volumeName === dueVolume(record);
-  };
-  const areHandedOver = (await Promise.all(records.map(hasItsData))).every(Boolean);
+  const areHandedOver = (await Promise.all(records.map((one) => hasItsData(work, one)))).every(
+    Boolean,
+  );
   await (areHandedOver ? handOverOwedData : giveUpOwedData)(work, records);
 }
 

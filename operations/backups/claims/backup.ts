@@ -13,6 +13,7 @@ import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { continueOwedDataCommand } from "../../../contract/owedData";
+import type { OwedData } from "../../../contract/owedData";
 import { shortList } from "../../../contract/plural";
 import { askBackupAgent } from "../../../observation/backupAgent";
 import { explainBackupFault, explainCheckFaults } from "../../status/findings/backupFaults";
@@ -44,7 +45,7 @@ export async function backUpClaims(
   const namespaces = new Set(selected.map(({ metadata }) => metadata.namespace));
   const refused = owed
     .filter(({ claim }) => namespaces.has(claim.namespace) || select({ metadata: claim }))
-    .map(({ claim }) => refuseOwedClaim(claim));
+    .map(refuseOwedClaim);
   for (const { claim, node } of placed) {
     if (!namespaces.has(claim.metadata.namespace)) continue;
     const title = pvcTitle(claim.metadata);
@@ -58,10 +59,10 @@ export async function backUpClaims(
   return [...tried, ...refused];
 }
 
-function refuseOwedClaim(claim: PvcName): WorkerBackups {
-  const remedy = `To bring it: ${continueOwedDataCommand(claim.namespace)}`;
+function refuseOwedClaim(owed: OwedData): WorkerBackups {
+  const remedy = `To bring it: ${continueOwedDataCommand(owed)}`;
   const error = new ProviderError("input", "it waits for its data", remedy);
-  return { claims: [pvcTitle(claim)], outcomes: [], error };
+  return { claims: [pvcTitle(owed.claim)], outcomes: [], error };
 }
 
 function refuseBlockClaim(claim: string): WorkerBackups {

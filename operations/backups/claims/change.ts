@@ -5,7 +5,7 @@ import { pvcTitle } from "../../../clients/kube/volumes";
 import { listOwedData, oweData } from "../../../clients/owed/records";
 import type { OwedRecord } from "../../../clients/owed/records";
 import { ownCommand } from "../../../contract/commands";
-import { continueOwedDataCommand, describeDataSource } from "../../../contract/owedData";
+import { describeDataSource, isOfRename } from "../../../contract/owedData";
 import type { OwedData } from "../../../contract/owedData";
 import { list, plural } from "../../../contract/plural";
 import { listPodsToEnd } from "./placement";
@@ -34,9 +34,29 @@ export async function planNamespaceChange(
     ({ claim, source }) =>
       source.kind !== "undecided" && !owed.some((one) => one.claim.name === claim.name),
   );
+  refuseToContinue(continued, earlier.length, owed.length > 0);
   const claims = [...owed, ...continued].map(({ claim }) => claim);
   const pods = await listPodsToEnd(objects, claims);
   return { namespace, owed, continued, pods, isNew: earlier.length === 0 };
+}
+
+function refuseToContinue(records: readonly OwedRecord[], count: number, hasNew: boolean): void {
+  for (const one of records) {
+    const title = pvcTitle(one.claim);
+    if (isOfRename(one)) {
+      const what = `the rename that gives ${title} its data has not ended`;
+      throw new ProviderError("input", what, `To complete it: ${ownCommand("up")}`);
+    }
+    // An app stops only when all its records are written, and gets its volumes after that.
+    const isBegun = (one.saved ?? one.filled) !== undefined;
+    const isOfCommand = ["backup", "copy"].includes(one.source.kind);
+    if (hasNew || isBegun || !isOfCommand || (one.together ?? 0) <= count) continue;
+    throw new ProviderError(
+      "input",
+      `a command has ended after it had chosen the data of ${title}, but not that of all its PVCs`,
+      `Repeat that command. Or give it up: ${ownCommand(`pvc accept ${title}`)}`,
+    );
+  }
 }
 
 export const describeNamespaceChange = ({ continued, pods }: NamespaceChange): string[] => [
@@ -57,7 +77,10 @@ export async function changeNamespace(
   { namespace, owed, pods, isNew }: NamespaceChange,
   confirmLosses: SettleDialog["confirmLosses"],
 ): Promise<SettledClaim[]> {
-  await oweData(work, owed);
+  await oweData(
+    work,
+    owed.map((one) => ({ ...one, together: owed.length })),
+  );
   try {
     const listedPods = pods.map(({ uid }) => uid);
     return await settleOwedData(work, namespace, { listedPods, confirmLosses });
@@ -88,4 +111,4 @@ async function undo(work: ClaimWorkWithHosts, records: readonly OwedRecord[]): P
 
 export const describeInterruption = (namespaces: readonly string[]): string =>
   "If this is interrupted, the pods wait. Then repeat the command, or run: " +
-  continueOwedDataCommand(namespaces.join(" "));
+  ownCommand(`pvc restore ${namespaces.join(" ")}`);

@@ -21,7 +21,12 @@ import { DOCS } from "../../../contract/manual";
 import type { DataSource } from "../../../contract/owedData";
 import { askBackupAgent } from "../../../observation/backupAgent";
 import { findBackupById } from "./bucket";
-import { discardInterim, ensureInterim, interimName, requireInterimVolume } from "./interim";
+import {
+  discardInterim,
+  ensureInterim,
+  interimName,
+  requireInterimVolume,
+} from "../volumes/interim";
 import { placeRestoringPod } from "./placement";
 import { requireBucket } from "./work";
 import type { ClaimWork } from "./work";

@@ -140,8 +140,12 @@ async function chooseForNamespace(
   const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
   if ("doubt" in choice) throw chooseRunError(namespace, all, choice.doubt);
   const { backups } = choice.run;
-  const present = known.filter(({ name }) => backups.has(name.name));
-  if (present.length === 0) throw missingClaimError(`${namespace}/${[...backups.keys()].join()}`);
+  const present = known.filter(
+    ({ name, claim }) => backups.has(name.name) && takesNewVolume(claim),
+  );
+  // Throws the reason.
+  if (present.length === 0)
+    requireProvisioned(known, { namespace, name: [...backups.keys()][0] ?? "" });
   const restores = present.map(async ({ name }) => ({
     ...(await findBackupById(work, backups.get(name.name)?.id ?? "", name)),
     claim: name,
@@ -256,6 +260,10 @@ function refuseUndecided(owed: OwedRecord | undefined): void {
   );
 }
 
+/** False for a PVC that is tied to its volume, such as a share of a NAS. */
+const takesNewVolume = (claim: KubePvc | undefined): boolean =>
+  !claim || (!statesItsVolume(claim) && Boolean(claim.spec["storageClassName"]));
+
 const missingClaimError = (title: string): ProviderError =>
   new ProviderError(
     "input",
@@ -272,7 +280,7 @@ function requireProvisioned(known: readonly KnownClaim[], name: PvcName): KnownC
     const what = `${title} has volumeMode: Block, so it takes no files`;
     throw new ProviderError("input", what, "Restore into another PVC.");
   }
-  if (!claim || (!statesItsVolume(claim) && claim.spec["storageClassName"])) return found;
+  if (takesNewVolume(claim)) return found;
   throw new ProviderError(
     "input",
     `${title} cannot get a new volume: it names its volume, or has no storage class`,

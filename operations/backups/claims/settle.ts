@@ -23,13 +23,14 @@ import { oweData } from "../../../clients/owed/records";
 import type { OwedRecord } from "../../../clients/owed/records";
 import { readOwedClaim } from "../../../clients/owed/savedClaim";
 import { RESTORED_WITHOUT } from "../../../contract/claimBackups";
-import { continueOwedDataCommand, dueVolume } from "../../../contract/owedData";
+import { ownCommand } from "../../../contract/commands";
+import { dueVolume } from "../../../contract/owedData";
 import type { DataSource } from "../../../contract/owedData";
 import { plural } from "../../../contract/plural";
 import { makeVolumeForDirectory } from "../volumes/adoption";
 import { describeAttached } from "../volumes/reattach";
 import { fillFromBackup } from "./fill";
-import { discardInterim, releaseInterim } from "./interim";
+import { discardInterim, releaseInterim } from "../volumes/interim";
 import { copyOwedDirectory } from "./workers";
 import type { ClaimWorkWithHosts } from "./work";
 
@@ -45,7 +46,7 @@ export function refuseLosses(claim: PvcName, { lost, cause }: RestoreLosses): ne
   throw new ProviderError(
     "data-loss",
     `the backup of ${pvcTitle(claim)} has lost ${plural(lost, "path")}: ${cause}`,
-    `To list them, and restore the rest: ${continueOwedDataCommand(claim.namespace)}`,
+    `To list them, and restore the rest: ${ownCommand(`pvc restore ${claim.namespace}`)}`,
   );
 }
 

@@ -119,14 +119,12 @@ export function refuseUnfitVolume(
 ): void {
   const { name, deletionTimestamp } = volume.metadata;
   const wanted = pvcTitle(claimName);
-  const other = owed.find(
-    (one) => dueVolume(one) === name && pvcTitle(one.claim) !== wanted,
-  )?.claim;
+  const other = owed.find((one) => dueVolume(one) === name && pvcTitle(one.claim) !== wanted);
   if (other !== undefined) {
-    const remedy = `To give it to that one: ${continueOwedDataCommand(other.namespace)}`;
+    const remedy = `To give it to that one: ${continueOwedDataCommand(other)}`;
     throw new ProviderError(
       "input",
-      `the PVC ${pvcTitle(other)} waits for the volume ${name}`,
+      `the PVC ${pvcTitle(other.claim)} waits for the volume ${name}`,
       remedy,
     );
   }

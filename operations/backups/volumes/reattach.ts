@@ -37,6 +37,7 @@ import { choosePvToAttach, refuseUnfitVolume } from "./choice";
 import type { VolumeWish } from "./choice";
 import { describeVolume, hasNoData } from "./contents";
 import type { VolumeContents } from "./contents";
+import { discardInterim } from "./interim";
 
 const REJOIN =
   "No pod could mount it. Add that worker to the site again, with its name and its volumes, and " +
@@ -200,6 +201,8 @@ async function handOver(
   listed: readonly string[],
 ): Promise<Pairing[]> {
   await oweData(work, open);
+  // This may undo a restore that was interrupted.
+  for (const { claim } of open) await discardInterim(work, claim);
   const ended: OwedData[] = [];
   for (const namespace of new Set(open.map(({ claim }) => claim.namespace))) {
     const ready: OwedRecord[] = [];

@@ -4,11 +4,7 @@ import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../../clients/apps/localData";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
-import {
-  continueOwedDataCommand,
-  describeDataSource,
-  isOfRename,
-} from "../../../contract/owedData";
+import { continueOwedDataCommand, describeDataSource } from "../../../contract/owedData";
 import type { OwedData } from "../../../contract/owedData";
 import { list, plural, shortList } from "../../../contract/plural";
 import { foldRows } from "./folding";
@@ -61,9 +57,11 @@ export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
         ? ["To see the choices:", ownCommand("recover")]
         : [
             "Unless the command that brings it still runs:",
-            own.some(isOfRename) ? ownCommand("up") : continueOwedDataCommand(namespace),
+            ...new Set(own.map(continueOwedDataCommand)),
           ]),
-      "To go on with the former data instead, or else with none:",
+      own.every(({ former }) => former)
+        ? "To go back to the former volumes instead:"
+        : "To give that data up instead:",
       claimsSubcommand(
         "accept",
         own.map(({ claim }) => pvcTitle(claim)),

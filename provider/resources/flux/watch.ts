@@ -2,6 +2,7 @@
 import { ignoreUnreachable } from "../../../base/errors";
 import { downFluxControllers } from "../../../clients/flux/health";
 import { listFluxDeployments, readFlux, gitRepositoryForPath } from "../../../clients/flux/view";
+import { getPvc, splitPvcTitle } from "../../../clients/kube/volumes";
 import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import type { PvcRename } from "../../../contract/renames";
@@ -30,6 +31,18 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
 /** With another Git server, one `up` comes before the merge, and one after it. */
 const isMerged = (renames: readonly PvcRename[]): boolean => renames.every(({ isOpen }) => isOpen);
 
+/** Before the merge, the main branch lacks a rename too. Only a PVC that was made shows a revert. */
+async function withoutUnmerged(context: Context, all: readonly PvcRename[]): Promise<PvcRename[]> {
+  const unmerged: string[] = [];
+  for (const { claim, volume } of all.filter(({ step }) => step === "drop")) {
+    const made = await withFluxApiErrors(context, () =>
+      getPvc(fluxKubeApi(context), splitPvcTitle(claim)),
+    );
+    if (made === undefined) unmerged.push(volume);
+  }
+  return all.filter(({ volume }) => !unmerged.includes(volume));
+}
+
 export const fluxWatchResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
@@ -56,7 +69,8 @@ export const fluxWatchResource: ResourceDefinition<Inputs, State> = {
     return recorded;
   },
 
-  async converge(context, { renames }) {
+  async converge(context, inputs) {
+    const renames = inputs.renames && (await withoutUnmerged(context, inputs.renames));
     await beginRenames(context, renames);
     if (renames !== undefined && isMerged(renames)) await completeRenames(context, renames);
     return {};

@@ -3,9 +3,11 @@
  * pods. That happens when an API first answers: before a restore restarts the kubelets, and before
  * a new cluster gets its workers and Flux. So it also holds if a plain `up` follows a kill.
  */
+import { hasReason } from "../../../base/errors";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import { getPvc } from "../../../clients/kube/volumes";
+import { beginHold } from "../../../clients/owed/hold";
 import { getOwedData, oweData, updateOwedData } from "../../../clients/owed/records";
 import type { OwedWork } from "../../../clients/owed/records";
 import type { PlannedData } from "../../../contract/recovery";
@@ -24,10 +26,29 @@ export async function storeDataOfRecovery(context: Context, host: string): Promi
   context.status("holding the pods of the PVCs that wait for their data");
   const cluster = context.pool.cluster();
   const work = { objects: new KubeRestClient(cluster, context), call: context };
-  await withKubeErrors("the recovery", cluster.config.name, async () =>
-    owePlannedData(work, await selectStillDue(work, record.owed)),
-  );
+  await withKubeErrors("the recovery", cluster.config.name, async () => {
+    const due = await selectStillDue(work, record.owed);
+    await owePlannedData(work, due);
+    await stopAppsOnOutdatedVolumes(work, due);
+  });
   await writeRecoveryRecord(context, { ...record, owed: [] });
+}
+
+/**
+ * A record does not hold a PVC that is bound. The PVCs of lost volumes stay until `up` has run, so
+ * that Flux can delete those that have left the tree.
+ */
+async function stopAppsOnOutdatedVolumes(
+  work: OwedWork,
+  due: readonly PlannedData[],
+): Promise<void> {
+  for (const { claim } of due.filter(({ isMountable }) => isMountable)) {
+    // It does not wait, because a pod ends only when its kubelet runs again.
+    await beginHold(work, claim.namespace, [], [claim.name]).catch((error: unknown) => {
+      // The later hand-over names a pod that nothing would make again.
+      if (!hasReason(error, "unconfirmed")) throw error;
+    });
+  }
 }
 
 /** A plan that could not read the cluster, or an old one, must not replace what it has not seen. */

@@ -2,7 +2,12 @@
 import { statusConditions } from "../../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { podsApiPath } from "../../../clients/kube/podPaths";
-import { getPersistentVolume, getPvc, listVolumeClaims } from "../../../clients/kube/volumes";
+import {
+  PV_API,
+  getPersistentVolume,
+  getPvc,
+  listVolumeClaims,
+} from "../../../clients/kube/volumes";
 import { oweData } from "../../../clients/owed/records";
 import type { BackupAgents } from "../../../observation/backupAgent";
 import { reattachVolumes } from "../../../operations/backups/volumes/reattach";
@@ -69,12 +74,18 @@ export function testWholeApps() {
     const starts = new Map<string, unknown>();
     const words = ["pvc", "restore", "--yes", space.name, "--to", monday];
     let code = 1;
+    let isPartial = false;
     while (code !== 0) {
       const isOwed = (await space.findings()).includes("wait for their data");
       if (!isOwed && starts.size === 2) break;
-      const result = await cluster.run(isOwed ? words.slice(0, 4) : words, space.agents, cutting);
+      const result = await cluster.run(
+        isOwed && !isPartial ? words.slice(0, 4) : words,
+        space.agents,
+        cutting,
+      );
+      isPartial = result.text.includes("Repeat that command");
       ({ code } = result);
-      if (code !== 0) expect(result.text).toMatch(/cut\n$/);
+      if (code !== 0 && !isPartial) expect(result.text).toMatch(/cut\n$/);
       const pod = (await space.listPods()).find(({ name, node }) => name === "app-0" && node);
       if (pod && !starts.has(pod.uid)) starts.set(pod.uid, await readBoth(space));
     }
@@ -113,6 +124,37 @@ export function testWholeApps() {
     await space.lose("db");
     await space.run("pvc restore -y half-lost");
     expect(await readBoth(space)).toEqual(["tuesday", "tuesday"]);
+  });
+
+  test.concurrent("a share keeps its data, and half a plan is not continued", async () => {
+    const { space } = await createApp("with-share");
+    const share = { accessModes: ["ReadWriteOnce"], capacity: { storage: "1Mi" } };
+    const hostPath = { path: cluster.storage.directoryOf("share") };
+    await cluster.objects.create(PV_API, {
+      metadata: { name: "share" },
+      spec: { ...share, hostPath },
+    });
+    const spec = { ...claimSpec("1Mi", ""), volumeName: "share" };
+    await space.add("v1", "PersistentVolumeClaim", "share", { spec });
+    await space.volumeOf("share");
+    await space.addApp("reader", ["share"]);
+    await space.backUp();
+
+    const [snapshot = ""] = snapshotIds(await space.run("pvc list with-share/db"));
+    const work = { objects: cluster.objects, call: { ...limits(), status: () => undefined } };
+    const half = { claim: space.claim("db"), source: { kind: "backup", snapshot }, together: 2 };
+    await oweData(work, [half]);
+    expect(await space.run("pvc restore -y with-share", 1)).toContain("Repeat that command");
+    const text = await space.run([
+      "pvc",
+      "restore",
+      "-y",
+      space.name,
+      "--to",
+      new Date().toISOString(),
+    ]);
+    expect(text).toContain("share keeps its present data");
+    expect(await readBoth(space)).toEqual(["today", "today"]);
   });
 
   test.concurrent("two lost PVCs do not get the backups of two runs", async () => {

@@ -143,7 +143,10 @@ export function testRestores() {
     });
     expect(await space.listPods()).toEqual([]);
 
-    expect(await space.follow(text, "pvc accept")).toContain("no-room-left/data starts empty");
+    expect(await space.run("pvc accept no-room-left/data", 2)).toContain("so it starts empty");
+    expect(await space.follow(text, "pvc accept", " -y")).toContain(
+      "no-room-left/data starts empty",
+    );
     await space.addApp("app", ["data"]);
     expect(await space.read("data")).toEqual({});
     expect(await space.findings()).toBe("");

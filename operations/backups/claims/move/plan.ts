@@ -109,7 +109,7 @@ function isOnItsWay(owed: readonly OwedData[], title: string, target: KubeObject
   const { claim, source } = owed.find((one) => pvcTitle(one.claim) === title) ?? {};
   if (claim === undefined || source === undefined) return false;
   if (source.kind === "copy" && source.node === target.metadata.name) return true;
-  const remedy = `First continue that: ${continueOwedDataCommand(claim.namespace)}`;
+  const remedy = `First continue that: ${continueOwedDataCommand({ claim, source })}`;
   throw new ProviderError("input", `${title} waits for ${describeDataSource(source)}`, remedy);
 }
 

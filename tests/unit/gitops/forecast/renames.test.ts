@@ -122,6 +122,16 @@ describe("a renamed namespace", () => {
     expect(gets).toEqual(["far/data-pg-0 pv-data-db-0", "far/data-pg-1 pv-data-db-1"]);
   });
 
+  test("is refused without a word if only an operator makes its PVCs", async () => {
+    const rename = (next: JsonMap) =>
+      outcome([namespace("shop")], [next], bound("of-operator").map(inShop));
+    expect((await rename(namespace("far"))).refusal).toMatch(/far: any PVC in it would start/);
+    expect(await rename(from("shop", namespace("far")))).toMatchObject({
+      refusal: undefined,
+      gets: ["far/of-operator pv-of-operator"],
+    });
+  });
+
   test("does not cover a release with another name", async () => {
     const other = release("wiki", {}, { releaseName: "far-wiki" });
     expect((await commit(other)).refusal).toMatch(/far\/wiki: any PVC of its chart would start/);
@@ -133,6 +143,7 @@ describe.each([
   ["data", claim("data"), "data"],
   ["data-db-0", set("db"), "db"],
   ["wiki-data", release("wiki"), "wiki"],
+  ["docs-data", release("wiki", {}, { releaseName: "docs" }), "wiki"],
 ])("%s, which returns while its released volume exists,", (name, made, own) => {
   const cluster = [released("pv-1", name), released("pv-2", name, "2027"), released("pv-3", "x")];
 
@@ -141,10 +152,9 @@ describe.each([
     expect(refusal).toContain(`demo/${name} had the released volume pv-2`);
     const back = await outcome([], [from(own, made)], cluster);
     expect(back).toMatchObject({ refusal: undefined, gets: [`demo/${name} pv-2`] });
-    expect(await outcome([], [empty(made)], cluster)).toMatchObject({
-      refusal: undefined,
-      gets: [],
-    });
+    // A revert can bring that word back with its object.
+    expect((await outcome([], [empty(made)], cluster)).refusal).toMatch(/purge pv-2/);
+    expect((await outcome([], [made], cluster.slice(2))).refusal).toBeUndefined();
     const reserved = volume("pv-2", { namespace: "demo", name }, { phase: "Available" });
     expect((await outcome([], [made], [released("pv-1", name), reserved])).refusal).toBeUndefined();
   });

@@ -3,7 +3,7 @@ import { asRead } from "../../../../base/reading";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { isVolumeDataGone } from "../../../../observation/apps";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
-import { interimName } from "../../../../operations/backups/claims/interim";
+import { interimName } from "../../../../operations/backups/volumes/interim";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeUnusedData } from "../../../../operations/recover/claimText";
 import { surveyKnownVolumes } from "../../../../operations/recover/observeClaims";
