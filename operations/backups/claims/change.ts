@@ -1,5 +1,6 @@
 /** What `pvc restore` and `pvc move` share: the end of their plans, and their run. */
 import { ProviderError } from "../../../base/errors";
+import { retryTimedOutApps } from "../../../clients/flux/retry";
 import type { Pod } from "../../../clients/kube/objects";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { listOwedData, oweData } from "../../../clients/owed/records";
@@ -81,9 +82,10 @@ export async function changeNamespace(
     work,
     owed.map((one) => ({ ...one, together: owed.length })),
   );
+  let settled: SettledClaim[];
   try {
     const listedPods = pods.map(({ uid }) => uid);
-    return await settleOwedData(work, namespace, { listedPods, confirmLosses });
+    settled = await settleOwedData(work, namespace, { listedPods, confirmLosses });
   } catch (error) {
     if (!(error instanceof ProviderError) || work.call.signal.aborted) throw error;
     // The records are those of another command.
@@ -99,6 +101,8 @@ export async function changeNamespace(
       remedy.push(`To go on without it: ${ownCommand(`pvc accept ${titles.join(" ")}`)}`);
     throw new ProviderError(error.reason, error.what, remedy.join("\n  "));
   }
+  await retryTimedOutApps(work.objects, new Set([namespace]), new Date().toISOString());
+  return settled;
 }
 
 async function undo(work: ClaimWorkWithHosts, records: readonly OwedRecord[]): Promise<boolean> {

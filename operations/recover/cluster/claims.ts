@@ -1,6 +1,7 @@
 /** Gives the PVCs of a recovery their data, one namespace after another, as the apps make them. */
 import { ProviderError, hasReason } from "../../../base/errors";
 import { PollAgain, endsInTime, poll } from "../../../base/wait";
+import { retryTimedOutApps } from "../../../clients/flux/retry";
 import { getPvc, pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
 import { listOwedData } from "../../../clients/owed/records";
 import { readOwedClaim } from "../../../clients/owed/savedClaim";
@@ -9,7 +10,6 @@ import type { DataSource } from "../../../contract/owedData";
 import type { PlannedData } from "../../../contract/recovery";
 import { refuseLosses, settleOwedData } from "../../backups/claims/settle";
 import type { ClaimWorkWithHosts } from "../../backups/claims/work";
-import { retryTimedOutApps } from "./flux";
 
 /** How long Flux or a StatefulSet may take to make the next PVC. */
 const APPLY_MS = 600_000;

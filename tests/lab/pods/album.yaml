@@ -31,7 +31,7 @@ data:
     fi
     rm -f /data/pg/postmaster.pid
     trap 'pg_ctl stop --mode=fast -D /data/pg; exit' TERM
-    pg_ctl start -D /data/pg -o '-h * -k /tmp -c shared_buffers=16MB'
+    pg_ctl start -D /data/pg -o '-h 0.0.0.0 -k /tmp -c shared_buffers=16MB'
     psql -h /tmp -c 'create table if not exists photos (name text primary key)'
     sleep infinity &
     wait
@@ -41,7 +41,7 @@ data:
     psql -qc "insert into photos values ('$1')"
   write: |
     trap exit TERM
-    while sleep 0.1; do /scripts/add "auto-$(date +%s%N)" 2>/dev/null; done
+    while sleep 0.1; do /scripts/add "$(cat /proc/sys/kernel/random/uuid)" 2>/dev/null; done
   # Prints each row, and marks one that lacks its file.
   list: |
     #!/bin/sh -e

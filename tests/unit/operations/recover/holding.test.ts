@@ -6,7 +6,7 @@ import {
   readRecoveryRecord,
   writeRecoveryRecord,
 } from "../../../../observation/recoveryRecord";
-import { retryTimedOutApps } from "../../../../operations/recover/cluster/flux";
+import { retryTimedOutApps } from "../../../../clients/flux/retry";
 import { restartKubeletsAndEndRestore } from "../../../../provider/resources/k0sCluster/endRestore";
 
 jest.mock("../../../../clients/owed/records");

@@ -1,8 +1,8 @@
 /** Lets Flux go on with the apps whose pods have waited longer than its time limits. */
-import { REQUESTED_AT } from "../../../clients/flux/fluxObjects";
-import { FLUX_KIND_TABLE, readFlux } from "../../../clients/flux/view";
-import type { Part } from "../../../clients/flux/view";
-import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { REQUESTED_AT } from "./fluxObjects";
+import { FLUX_KIND_TABLE, readFlux } from "./view";
+import type { Part } from "./view";
+import type { ObjectApi } from "../kube/objectClient";
 
 const RESET_AT = "reconcile.fluxcd.io/resetAt";
 
