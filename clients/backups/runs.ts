@@ -12,7 +12,7 @@
  */
 import { DAY_MS } from "../../base/wait";
 import { getOrCreate } from "../../contract/collections";
-import { list, plural } from "../../contract/plural";
+import { plural } from "../../contract/plural";
 import { pvcTitle } from "../kube/volumes";
 import { formatSnapshotTime } from "./history";
 import { isSnapshotIncomplete } from "./receipts";
@@ -233,7 +233,7 @@ function describeRun(run: BackupRun): string {
   return [
     run.id,
     formatSnapshotTime(run.time),
-    list([...run.backups.keys()]),
+    plural(run.backups.size, "PVC"),
     ...(contents.length === run.backups.size ? [size] : []),
     run.isComplete ? "complete" : "INCOMPLETE",
     describeRunMoments(run),

@@ -67,7 +67,7 @@ async function expectNoPodRuns() {
 async function backUp(): Promise<string> {
   expect(await resultOf("pvc", "backup", namespace)).toContain("Its pods paused");
   const last = (await resultOf("pvc", "list", namespace)).trim().split("\n").at(-1) ?? "";
-  expect(last).toMatch(/db and uploads .* complete +one moment/);
+  expect(last).toMatch(/2 PVCs .* complete +one moment/);
   return last.trim().slice(0, 8);
 }
 
