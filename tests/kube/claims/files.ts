@@ -63,7 +63,7 @@ export function testFiles() {
     expect(await run("pvc list")).toContain("no-cluster/data: 1 backup");
     expect(await run("pvc list no-cluster/data")).toMatch(/bytes {2}complete\n$/);
     const runs = await run("pvc list no-cluster");
-    expect(runs).toMatch(/UTC {2}data {2}1 file, 5 bytes {2}complete {2}one moment\n$/);
+    expect(runs).toMatch(/UTC {2}1 PVC {2}1 file, 5 bytes {2}complete {2}one moment\n$/);
     await run(`pvc files no-cluster/data --snapshot ${snapshotIds(runs).join()} -o ${home}/all`);
     expect(readFiles(join(home, "all"))).toEqual({ "etc/app.conf": "first" });
   });
