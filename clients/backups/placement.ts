@@ -21,7 +21,7 @@ export interface PlacedClaim {
   volume: PersistentVolume;
   /** Undefined if no ready worker is known to have the volume. */
   node: string | undefined;
-  /** How many PVCs of its namespace wait for their data. They get no backup, so a run lacks them. */
+  /** How many PVCs of its namespace wait for their data. A run lacks their backups. */
   owedSiblings: number;
 }
 

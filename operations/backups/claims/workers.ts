@@ -42,7 +42,7 @@ export function reachDirectory(
   throw new ProviderError("input", what, `For the cause: ${ownCommand("status")}`);
 }
 
-/** Where the target keeps a copy until it is complete. The next copy replaces what is left there. */
+/** Where the target keeps a copy until it is complete. The next copy replaces what is left. */
 export const stagingDirectory = ({ node, of }: DirectoryCopy): NodeDirectory => ({
   node,
   path: `${of.path}.arriving`,

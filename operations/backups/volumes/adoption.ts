@@ -107,7 +107,7 @@ export async function requireAdoption(objects: ObjectApi, adoption: Adoption): P
 const isOnNode = (volume: PersistentVolume, node: string): boolean =>
   (localVolumeNode(volume, new Map()) ?? node) === node;
 
-/** Makes a released volume for the directory that a held PVC is owed, and notes it in the record. */
+/** Makes a released volume for the directory that a held PVC is owed, and records its name. */
 export async function makeVolumeForDirectory(
   { objects }: OwedWork,
   record: OwedRecord,

@@ -31,7 +31,7 @@ async function report(context: Context, { tree, path, isPushed }: Inputs): Promi
 /** With another Git server, one `up` comes before the merge, and one after it. */
 const isMerged = (renames: readonly PvcRename[]): boolean => renames.every(({ isOpen }) => isOpen);
 
-/** Before the merge, the main branch lacks a rename too. Only a PVC that was made shows a revert. */
+/** Before the merge, the main branch lacks a rename too. Only an existing PVC shows a revert. */
 async function withoutUnmerged(context: Context, all: readonly PvcRename[]): Promise<PvcRename[]> {
   const unmerged: string[] = [];
   for (const { claim, volume } of all.filter(({ step }) => step === "drop")) {

@@ -5,12 +5,12 @@ import { dig, textAt } from "../../../gitops/tree/json";
 import { KUSTOMIZATION } from "../../../gitops/forecast/inventory";
 import type { RealFlux } from "../../../lab/realFlux/controllers";
 import { FluxTree } from "../../../lab/realFlux/tree";
-import { reattachVolume } from "../../../operations/backups/volumes/reattach";
 import { readRetention } from "../../../operations/stack/releasedVolumes";
 import { retainVolumes } from "../../../clients/kube/retain";
 import { stepsUpTo } from "../../sample";
 import { accidentsIn } from "../accidents";
 import type { Accident } from "../accidents";
+import { reattachOne } from "../reattach";
 import { claimOf } from "../storage";
 import type { Storage } from "../storage";
 import { RandomTree } from "./randomTree";
@@ -61,9 +61,8 @@ export async function deleteRandomClaims(
     claim: PvcName,
     make: () => Promise<unknown>,
   ): Promise<void> => {
-    const request = { name, confirm: () => Promise.resolve(), status: () => undefined };
     const limits = { deadline: Date.now() + 150_000, signal: new AbortController().signal };
-    if (!(await reattachVolume(flux.api, limits, request)).isBound) await make();
+    if (!(await reattachOne(flux.api, limits, { name })).isBound) await make();
     expect(await storage.read(claim)).toBe(volume);
   };
 

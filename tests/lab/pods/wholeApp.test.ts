@@ -1,7 +1,8 @@
 /**
  * An app with PostgreSQL and its uploads is renamed, rolled back, moved and recovered while it
  * writes, each time also with a kill in the middle. Then each row has its file, and no row is
- * missing that the app has acknowledged, unless the plan has said so. The tests build on each other.
+ * missing that the app has acknowledged, unless the plan has said so.
+ * The tests build on each other.
  */
 import { pause } from "../../../base/wait";
 import { providePostgres } from "../../../lab/pods/postgres";
