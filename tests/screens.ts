@@ -26,7 +26,8 @@ const VARYING: [RegExp, string][] = [
   [/\b\d[\d.,]* ?([KMGT]iB|bytes?|v?CPU)\b/g, "SIZE"],
   // The timers may have made further backups meanwhile.
   [/((?:ID TIME|TIME\.tar).{10,40}? )\1+/g, "$1"],
-  [/\d+ newer backups/g, "newer backups"],
+  [/(ID TIME \d+ PVCs? \d+ files?, SIZE \w+ (one moment|moments \d+ s apart) )+/g, "RUNS "],
+  [/\d+ newer (backup|run)s?/g, "newer $1s"],
   // A row can end anywhere in a word that is longer than the screen is wide.
   [/ /g, ""],
 ];

@@ -35,6 +35,7 @@ test("closed sets of values are enums", () => {
     NetworkKind: ["bridge", "vlan", "nat", "routed"],
     OnDelete: ["retain", "trash", "delete"],
     Protocol: ["tcp", "udp"],
+    PvcRenameStep: ["bring", "drop", "empty"],
     RebootPolicy: ["never", "ifRequired", "afterDrain"],
     SeedChartKind: ["repository", "oci", "path"],
     SeedOwner: ["flux", "pulumi"],
