@@ -99,9 +99,14 @@ test(`a step that is killed is finished by the next run ${GUARD}`, async () => {
 }, 600_000);
 
 test("the hosts keep the marks until the stack leaves them", async () => {
-  const marks = [{ vm: "kc1", at: SINCE }];
-  await asCommand((context) => writeVmMarks(context, marks));
-  expect(await asCommand(readVmMarks)).toMatchObject([...marks, ...marks]);
+  const identity = makeVmIdentity([await identityOnHv1()], drawVmId());
+  const withoutIdentity = { vm: "kc1", at: SINCE, host: "hv1" };
+  await asCommand((context) => writeVmMarks(context, [toVmMark("kc1", identity), withoutIdentity]));
+  expect(await asCommand(readVmMarks)).toMatchObject([
+    { identity, host: "hv1" },
+    withoutIdentity,
+    { identity, host: "hv2" },
+  ]);
   await stack.destroy();
   expect(await asCommand(readVmMarks)).toEqual([]);
 });
@@ -165,7 +170,8 @@ test.each([
   "the records of an earlier release get an identity beside the marks %j",
   async (text, generation) => {
     removeIdentity();
-    await asCommand((context) => writeVmMarks(context, parseVmMarks(text)));
+    const marks = parseVmMarks(text).map((mark) => ({ ...mark, host: "hv1" }));
+    await asCommand((context) => writeVmMarks(context, marks));
     await stack.up(FIRST);
     expect([runningOn(), await identityOnHv1()]).toMatchObject([["hv1"], { generation }]);
     expect(await stack.preview(FIRST)).toEqual([]);
