@@ -14,7 +14,7 @@ import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
 import type { BootstrapObject } from "../../gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, ResourceWithWriters } from "./resources";
-import type { FluxForecaster } from "./forecast";
+import type { RenamesInput } from "./forecast";
 import { kubeSecretData } from "./kubernetes";
 import type { KubeObjectArgs } from "./kubernetes";
 import type { AppliedKubeObject, KubeObjectRegistrar, ObjectOptions } from "./objects";
@@ -66,7 +66,7 @@ export interface FluxArgs {
   /** Pushes the tree after these resources. */
   push: (...after: pulumi.Resource[]) => GitSeed;
   /** As in the inputs of `FluxHandOver`. The push stores their records. */
-  renames?: ReturnType<FluxForecaster> | undefined;
+  renames?: Promise<RenamesInput> | undefined;
   /** The site stops the API. Default: false. */
   isStopped?: boolean | undefined;
   objects: KubeObjectRegistrar;

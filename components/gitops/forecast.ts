@@ -23,15 +23,16 @@ import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
 import { kubeApiForResource } from "./clusterAccess";
 
-/**
- * Asks the cluster after these resources, and returns the input `renames` of the resources of Flux.
- * Rejects with a RunError if the run must not go on.
- */
+/** The input `renames` of the resources of Flux. */
+export type RenamesInput = pulumi.Input<PvcRename[]> | undefined;
+
+/** Asks the cluster after these resources. Rejects with a RunError if the run must not go on. */
 export type FluxForecaster = (
   parent: pulumi.Resource,
   caFingerprint: pulumi.Output<string>,
   after: pulumi.Input<pulumi.Resource>[],
-) => Promise<pulumi.Input<PvcRename[]> | undefined>;
+  onRenames?: (renames: RenamesInput) => void,
+) => Promise<void>;
 
 interface Push {
   commit: string;
@@ -50,9 +51,9 @@ export function fluxForecaster(
   retainsVolumes = false,
   lasting?: readonly string[],
 ): FluxForecaster {
-  return async (parent, caFingerprint, after) => {
+  return async (parent, caFingerprint, after, onRenames) => {
     const cluster = kubeApiForResource(parent);
-    if (cluster === undefined) return undefined;
+    if (cluster === undefined) return;
     const isPushed = push !== undefined;
     const last = isPushed ? await lastRun() : { seed: undefined, objects: [] };
     const isKnown = (dig(last.seed, "managesFlux") ?? managesFlux) === managesFlux;
@@ -66,12 +67,13 @@ export function fluxForecaster(
     const found = await (isIdle
       ? forecastWithoutCommit(reading, api, isPushed).catch(() => undefined)
       : forecast(reading, api, delivery).catch((error: unknown) => unknownAfter(error, isPushed)));
-    if (found === undefined) return undefined;
+    if (found === undefined) return;
     await report(parent, found.plan);
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
     if (found.refusal !== undefined) throw errorWithoutStack(printableLines(found.refusal));
     if (isPushed) enforceFluxPlan(found.deletions ?? []);
-    return found.renames && (hasSecretNames(found) ? pulumi.secret(found.renames) : found.renames);
+    if (found.renames === undefined) return;
+    onRenames?.(hasSecretNames(found) ? pulumi.secret(found.renames) : found.renames);
   };
 }
 

@@ -22,7 +22,7 @@ import { GITEA_USER, Gitea } from "./gitea";
 import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
 import { copySettingsToApply } from "./copyBackups";
 import { FluxComponent } from "./flux";
-import type { FluxForecaster } from "./forecast";
+import type { FluxForecaster, RenamesInput } from "./forecast";
 import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
 import { KubeObjectRegistrar } from "./objects";
 import { kubeApiForResource } from "./clusterAccess";
@@ -195,10 +195,14 @@ export class GitOpsComponent extends pulumi.ComponentResource {
   }
 
   /** Resolves when the forecast is reported, and rejects if it refuses the tree. */
-  private forecast(after: pulumi.Input<pulumi.Resource>[]): ReturnType<FluxForecaster> {
+  private async forecast(after: pulumi.Input<pulumi.Resource>[]): Promise<RenamesInput> {
     const { forecaster, isStopped = false, resource } = this.#args;
-    if (forecaster === undefined || isStopped) return Promise.resolve(undefined);
-    return forecaster(this, resource.caFingerprint, after);
+    if (forecaster === undefined || isStopped) return undefined;
+    let renames: RenamesInput;
+    await forecaster(this, resource.caFingerprint, after, (found) => {
+      renames = found;
+    });
+    return renames;
   }
 
   private add<T>(name: AddOnName, make: (seed: ClusterAddOnSpec) => T): T | undefined {

@@ -155,7 +155,10 @@ test("the push gets the renames of PVCs, and Flux gets new variables only after 
   const origin = { from: "shop/data", by: "Namespace store", was: "Namespace shop" };
   const state = { step: "bring", isCopied: false, isOpen: false } as const;
   const renames = [{ claim: "store/data", volume: "pvc-1", ...origin, ...state }];
-  const read = (): SiteGitOps => ({ ...gitOps(), forecaster: () => Promise.resolve(renames) });
+  const read = (): SiteGitOps => ({
+    ...gitOps(),
+    forecaster: (_parent, _ca, _after, onRenames) => Promise.resolve(onRenames?.(renames)),
+  });
   const { names, find } = await registered(undefined, false, read);
   await until(() => names().includes("FluxHandOver flux"));
   expect(inputsOf(find("GitSeed gitops"))["renames"]).toEqual(renames);
