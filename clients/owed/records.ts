@@ -147,6 +147,7 @@ const CHOICE_MARKS = [
   "volume.kubernetes.io/storage-provisioner",
 ];
 
+/** A PVC that names its volume has no choice left, so its owner may change it in any way. */
 const POLICY_SPEC = {
   failurePolicy: "Fail",
   matchConstraints: {
@@ -155,9 +156,10 @@ const POLICY_SPEC = {
   validations: [
     {
       expression:
-        `request.operation == 'UPDATE' && ${JSON.stringify(CHOICE_MARKS)}.all(mark, ` +
+        "request.operation == 'UPDATE' && (oldObject.spec.?volumeName.orValue('') != '' || " +
+        `${JSON.stringify(CHOICE_MARKS)}.all(mark, ` +
         "mark in oldObject.metadata.?annotations.orValue({}) || " +
-        "!(mark in object.metadata.?annotations.orValue({})))",
+        "!(mark in object.metadata.?annotations.orValue({}))))",
       message: "this PVC waits for its data, and the status of pulumi-microvm says what brings it",
     },
   ],
