@@ -76,7 +76,8 @@ test("a rename that loses data is refused, its remedy works, a removal is listed
   await tree.push();
   await flux.apply(claim(tree, "data", { metadata: { namespace: "shop" } }));
   const elsewhere = { isPushed: false, managesFlux: false };
-  expect((await tree.forecast(elsewhere)).requests).toHaveLength(2);
+  // Two for the Kustomizations, and one for the PVCs that are owed data.
+  expect((await tree.forecast(elsewhere)).requests).toHaveLength(3);
 
   const mistyped = await tree.edit({ root: [tree.kustomization("workloads")] }).forecast();
   expect(mistyped.refusal).toContain("a/workloads was not read");
