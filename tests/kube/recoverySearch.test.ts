@@ -86,7 +86,8 @@ test("the backup of the cluster has its marks, and can be fetched", async () => 
 test("a new cluster gets the last backup of a PVC, or a choice of two volumes", async () => {
   const backups = await listClaimBackups(searchWith());
   const nothing = { volumes: [], directories: [], unreadVms: [], stated: [], recovery: undefined };
-  const planned = planClaimsForRecovery({ ...nothing, ...backups, cluster: { state: "new" } });
+  const site = { owed: [], workers: [], isLocal: () => true, cluster: { state: "new" } };
+  const planned = planClaimsForRecovery({ ...nothing, ...backups, ...site });
   expect(planned.filter(({ claim }) => claim.startsWith("shop/"))).toMatchObject([
     { claim: "shop/notes", snapshot: backups.snapshots.get("shop/notes")?.[1]?.id },
     { claim: "shop/orders", action: "restore" },
