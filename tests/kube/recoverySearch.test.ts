@@ -89,7 +89,7 @@ test("a new cluster gets the last backup of a PVC, or a choice of two volumes", 
   const site = { owed: [], workers: [], isLocal: () => true, cluster: { state: "new" } };
   const planned = planClaimsForRecovery({ ...nothing, ...backups, ...site });
   expect(planned.filter(({ claim }) => claim.startsWith("shop/"))).toMatchObject([
-    { claim: "shop/notes", snapshot: backups.snapshots.get("shop/notes")?.[1]?.id },
+    { claim: "shop/notes", snapshot: { id: backups.snapshots.get("shop/notes")?.[1]?.id } },
     { claim: "shop/orders", action: "restore" },
     { claim: "shop/photos", doubt: "two lines" },
   ]);
