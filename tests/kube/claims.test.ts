@@ -40,6 +40,9 @@ jest.mock("../../provider/agent/room", () => ({
     work(new AbortController().signal),
 }));
 
+// The tests share the processors with each other, and with the scenarios of the lab.
+jest.setTimeout(900_000);
+
 // The first run builds restic.
 beforeAll(() => mockCluster.start(), 1_800_000);
 afterAll(() => mockCluster.stop());

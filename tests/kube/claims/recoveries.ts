@@ -47,7 +47,7 @@ export function testRecoveries() {
     });
     await space.awaitAppOn(NODE);
     expect(await space.read("db")).toEqual({ file: "rows" });
-    await space.run("pvc accept recovered/pruned");
+    await space.run("pvc accept recovered/pruned --yes");
   });
 
   test("an undecided PVC stops its app until the owner chooses", async () => {

@@ -44,7 +44,8 @@ export function testRestores() {
     await space.run("pvc backup failed-restore/other");
     await space.sh('rm "$RESTIC_REPOSITORY"/index/*');
     const text = await space.restore("data", 1);
-    const [, repair = "missing"] = /restic -r \S+ (.*)/.exec(text) ?? [];
+    expect(text).toContain("repair index");
+    const [, repair] = /restic -r \S+ (.*)/.exec(text) ?? [];
     await space.sh(`restic ${repair}`);
     expect(text).toContain("failed-restore/data is unchanged");
     expect(await space.read("data")).toEqual(PRESENT);
@@ -78,7 +79,8 @@ export function testRestores() {
     expect(text).toContain("1 path of bit-rot/data:\n  rotten\n");
     for (const name of ["data", "log", "other"]) expect(await space.read(name)).toEqual(PRESENT);
 
-    expect(await space.follow(text, "pvc restore", " --yes")).toContain("lacks 1 path");
+    const remedy = text.slice(text.indexOf("To restore all other files"));
+    expect(await space.follow(remedy, "pvc restore", " --yes")).toContain("lacks 1 path");
     expect(await space.read("data")).toEqual(SAVED);
     expect(await space.read("log")).toEqual({ file: "log" });
   });
