@@ -8,7 +8,7 @@ import { judgedFault } from "./judge";
 import { withoutResticRetry } from "./resticErrors";
 
 const cause = z.string();
-const repository = z.enum(["claims", "cluster", "site"]);
+const repository = z.enum(["claims", "cluster"]);
 export type CheckedRepository = z.infer<typeof repository>;
 
 /** The faults of the judge, and those that only the daily check can see. */
@@ -21,8 +21,6 @@ const checkFault = z
     z.object({ kind: z.literal("wiped"), address: z.string() }),
     /** Data cannot be read back. */
     z.object({ kind: z.literal("damaged"), repository, cause }),
-    /** The bucket lacks the user's Git repository. */
-    z.object({ kind: z.literal("site") }),
     z.object({ kind: z.literal("prune"), cause }),
     /** Another cluster sends its own backups to this bucket. */
     z.object({ kind: z.literal("twin"), time: z.string() }),

@@ -194,14 +194,6 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         REPAIR,
         AGAIN,
       );
-    case "site":
-      return asFault(
-        "backup",
-        "backup of the repository",
-        "The bucket has no backup of your Git repository, which opens the others after a fire.",
-        `To make one, or see the cause: ${ownCommand("up")}`,
-        AGAIN,
-      );
     case "prune":
       return asFault(
         "backup",

@@ -40,7 +40,7 @@ import {
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import { listOwedData } from "../../../clients/owed/records";
-import { CLUSTER_REPOSITORY_END, SITE_REPOSITORY_END } from "../../../contract/backups";
+import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import type { BackupRetention } from "../../../contract/backups";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../../contract/vmMarks";
 import { isClaimsDamage } from "./damage";
@@ -76,7 +76,6 @@ interface Check extends DailyCheckInput {
 const PARTS: Record<string, (check: Check) => Promise<void>> = {
   "the cluster's backups": checkClusterBackups,
   "the PVCs' backups": checkClaimBackups,
-  "the site's backups": checkSiteBackups,
   "the members": async ({ objects, settings, result }) => {
     result.faults.push(...(await findMissedMembers(objects, settings.stoppedMembers, Date.now())));
   },
@@ -172,15 +171,6 @@ async function checkClusterBackups(check: Check): Promise<void> {
   await pruneIfDue(check, "cluster", restic, (all, retention) =>
     chooseClusterSnapshotsToForget(all, identity, retention, Date.now()),
   );
-}
-
-/** A temporary cluster has no such repository. */
-async function checkSiteBackups(check: Check): Promise<void> {
-  const restic = check.restic.beside(SITE_REPOSITORY_END);
-  if (!(restic.repository in (await readRepositoryIds(check.objects)))) return;
-  if (!(await openRepository(check, restic))) return;
-  if ((await restic.listSnapshots()).length === 0) check.result.faults.push({ kind: "site" });
-  await readBack(check, "site", restic, shareWords(check));
 }
 
 /** The identity is the host name of a cluster's snapshots: UID, or UID.SECONDS after a restore. */

@@ -33,7 +33,6 @@ function siteWith(more: Partial<InstalledBackups> = {}) {
   const snapshots: Record<string, Partial<StoredSnapshot>[]> = {
     pvcs: [1, 50].flatMap((hours) => snapshotsOf({ time: hoursAgo(hours), volume: VOLUME })),
     "pvcs.cluster": [ofCluster(1), ofCluster(50)],
-    "pvcs.site": [ofCluster(1)],
   };
   const ids = Object.fromEntries(Object.keys(snapshots).map((one) => [one, `id of ${one}`]));
   const restic: StandIn = { calls: [], answer: () => ({}) };
@@ -97,7 +96,6 @@ test("on a good day, it reads a share, prunes, posts to the URL, and records tha
 
 test.each<[string, (site: Site) => unknown, string[]]>([
   ["no backup of a PVC", ({ snapshots }) => (snapshots["pvcs"] = []), ["overdue"]],
-  ["no backup of the Git repository", ({ snapshots }) => (snapshots["pvcs.site"] = []), ["site"]],
   ["a failed upload", failUpload, ["cluster"]],
   [
     "only a future backup of the cluster",
@@ -112,7 +110,7 @@ test.each<[string, (site: Site) => unknown, string[]]>([
   ["a bucket that is down", ({ fail }) => fail(/./), ["store"]],
   ["a wrong password", ({ fail }) => fail(/./, 12), ["store"]],
   ["a wiped repository", ({ fail }) => fail(/^pvcs cat/, 10), ["wiped"]],
-  ["another repository", ({ fail }) => fail(/site cat/, 0, '{"id":"new"}'), ["wiped"]],
+  ["another repository", ({ fail }) => fail(/cluster cat/, 0, '{"id":"new"}'), ["wiped"]],
   ["a damaged backup of the cluster", ({ fail }) => fail(/dump/), ["damaged"]],
   ["a failed pruning", ({ fail }) => fail(/^pvcs prune/), ["prune"]],
   ["a node that is down", ({ api }) => api.set(NODES, { items: [nodeDownFor(1)] }), ["member"]],
