@@ -4,6 +4,7 @@ import type { KubeRequestSender } from "../../../clients/kube/objectClient";
 import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   PV_API,
+  claimsApiPath,
   getPersistentVolume,
   getPvc,
   listVolumeClaims,
@@ -185,6 +186,23 @@ export function testWholeApps() {
     await space.awaitAppOn(NODE);
     expect(await readBoth(space)).toEqual(["today", "today"]);
     expect(await space.findings()).toBe("");
+  });
+
+  test.concurrent("reattach undoes a killed restore, and leaves no interim PVC", async () => {
+    const { space, monday } = await createApp("undone");
+    const former = await Promise.all(CLAIMS.map((name) => space.volumeOf(name)));
+    const words = ["pvc", "restore", "-y", space.name, "--to", monday];
+    expect((await cluster.run(words, cutAtSecondFill(space))).text).toMatch(/cut\n$/);
+
+    const dialog = { confirm: jest.fn(), status: () => undefined };
+    const targets = former.map((name) => ({ name }));
+    await reattachVolumes(cluster.api, limits(), targets, dialog);
+    await space.awaitAppOn(NODE);
+    expect(await readBoth(space)).toEqual(["today", "today"]);
+    await soon("only the app's PVCs are left", async () => {
+      const claims = await cluster.objects.list(claimsApiPath(space.name));
+      return claims.length === CLAIMS.length;
+    });
   });
 
   test.concurrent("a PVC waits whenever and however it is made", async () => {
