@@ -66,7 +66,7 @@ function bucketArgs({ region, ca, appendOnly, retention }: BucketModel) {
     region,
     ca,
     password: config.requireSecret(BACKUP_SECRETS.password),
-    accessKey: config.getSecret(BACKUP_SECRETS.accessKey),
+    accessKey: config.get(BACKUP_SECRETS.accessKey),
     secretKey: config.getSecret(BACKUP_SECRETS.secretKey),
     retention: appendOnly ? undefined : retention,
   };
@@ -90,16 +90,24 @@ export function earlierBackupsArgs(
   return { backupRepository, backupCredentials };
 }
 
-/** Does nothing for a site without a bucket. */
+function listReachableMembers({ vms, hypervisors }: SiteModel): string[] {
+  const open = hypervisors.filter((one) => !one.maintenance && !one.forget).map(({ name }) => name);
+  return vms
+    .filter(({ role, hypervisor }) => role !== undefined && open.includes(hypervisor))
+    .map(({ name, hypervisor }) => `${hypervisor}/${name}`)
+    .sort();
+}
+
+/** Returns the resource, unless the site has no bucket or is a temporary cluster. */
 export function registerBackups(
   model: SiteModel,
   { resource }: Cluster,
   after: pulumi.Input<pulumi.Resource>[],
   options: pulumi.CustomResourceOptions,
-): void {
+): pulumi.Resource | undefined {
   const { cluster } = model;
   const bucket = cluster?.backup?.bucket;
-  if (cluster?.backup === undefined || bucket === undefined) return;
+  if (cluster?.backup === undefined || bucket === undefined) return undefined;
   const { caFingerprint } = resource;
   const isTemporary = model.copy !== undefined;
   const ofStack = repositoryOfStack(bucket);
@@ -121,23 +129,25 @@ export function registerBackups(
       clusterSchedule: cluster.backup.schedule,
       excludedNamespaces: bucket.excludeNamespaces,
       stoppedMembers: listStoppedMembers(model),
+      members: listReachableMembers(model),
       giteaClaim: giteaClaimInSite(model),
     },
     {
       ...options,
       dependsOn: after,
       deletedWith: resource,
-      // A stopped cluster takes no change, so its list of stopped members waits for the start.
-      ignoreChanges: stopsApi(model.vms) ? ["stoppedMembers"] : [],
+      // A stopped cluster takes no change, so its lists of members wait for the start.
+      ignoreChanges: stopsApi(model.vms) ? ["stoppedMembers", "members"] : [],
     },
   );
-  if (isTemporary) return;
+  if (isTemporary) return undefined;
   void findCheckouts(model).then((checkouts) => {
     if (checkouts === undefined) return;
     const repository = ofStack + SITE_REPOSITORY_END;
     const args = { ...access, repository, ...checkouts };
     new SiteBackup("repository", args, { ...options, dependsOn: backups });
   });
+  return backups;
 }
 
 /** The repositories of the project and of its GitOps tree. Undefined if the project has none. */

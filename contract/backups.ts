@@ -1,14 +1,12 @@
-/** What the provider stores in the cluster for the backups, and what reads it there. */
+/** The settings of the backups, and the names of their objects and secrets. */
 import { z } from "zod";
 import { ownCommand } from "./commands";
 
 /** It has the objects below. No app runs in it. */
 export const BACKUP_NAMESPACE = "pulumi-microvm";
 
-/** The ConfigMap whose entry `settings` has the `BackupSettings`, and the Secret with the keys. */
+/** The ConfigMap whose entry `settings` shows the `BackupSettings` to our commands. */
 export const BACKUP_SETTINGS_NAME = "backups";
-/** The ConfigMap whose entry `agent.js` has the program that the workers run. */
-export const BACKUP_AGENT_NAME = "backup-agent";
 /** The ConfigMaps that the daily check and the controllers write. */
 export const CHECK_RESULT_NAME = "backup-check-result";
 export const UPLOAD_RESULT_NAME = "cluster-backup-result";
@@ -24,9 +22,7 @@ export const BACKUP_USER = "pulumi-microvm:backups";
  */
 export const HOLDER_LABEL = "pulumi-microvm/holder";
 
-/** The entry of the Secret with the monitor's URL. All others are variables of restic. */
-export const PING_URL_ENTRY = "PING_URL";
-/** The entry with the certificate of the bucket's CA, in PEM. restic takes it as a file. */
+/** The variable with the certificate of the bucket's CA, in PEM. restic takes it as a file. */
 export const CA_ENTRY = "RESTIC_CACERT";
 
 /** The secrets of a stack. A REST server takes the user and its password as the two keys. */

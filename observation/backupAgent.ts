@@ -4,7 +4,6 @@ import { finished } from "node:stream/promises";
 import type { z } from "zod";
 import { ProviderError, hasReason } from "../base/errors";
 import type { AgentRequest } from "../clients/backups/agent";
-import { readBackupSecrets, readBackupSettings } from "../clients/backups/installation";
 import { listReadyNodes } from "../clients/backups/placement";
 import { resticSnapshotList } from "../clients/backups/receipts";
 import type { StoredSnapshot } from "../clients/backups/receipts";
@@ -22,21 +21,9 @@ export interface BackupAgents {
   readAccess(): Promise<BucketAccess | undefined>;
 }
 
-async function readAccessInCluster(context: ReadContext): Promise<BucketAccess | undefined> {
-  const objects = context.pool.cluster().objects(context);
-  const [settings, { credentials }] = await Promise.all([
-    readBackupSettings(objects),
-    readBackupSecrets(objects),
-  ]);
-  return settings && { repository: settings.repository, credentials };
-}
-
-export function openBackupAgents(
-  context: ReadContext,
-  readAccess = () => readAccessInCluster(context),
-): BackupAgents {
+export function openBackupAgents(context: ReadContext): BackupAgents {
   return {
-    readAccess,
+    readAccess: () => context.readBucket?.() ?? Promise.resolve(undefined),
     async run(request, output, node) {
       const { pool } = context;
       const workers = Object.entries(pool.cluster().config.members)
@@ -58,7 +45,7 @@ export function openBackupAgents(
           await finished(output.end(), { readable: false });
           return;
         } catch (error) {
-          // This worker lacks the programs, as an imported one does, and has answered nothing.
+          // This worker lacks the agent or its programs, and has answered nothing.
           if (!hasReason(error, "foreign")) throw error;
           failure = error;
         }

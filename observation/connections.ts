@@ -1,4 +1,5 @@
 /** The connections of one process to a site. Each machine has one connection and one probe. */
+import type { BucketAccess } from "../clients/backups/restic";
 import { ClusterClient } from "../clients/k0s/access";
 import type { MemberConnector } from "../clients/k0s/access";
 import { K0sGuest } from "../clients/k0s/k0sGuest";
@@ -30,6 +31,8 @@ const UNREACHABLE_SECONDS = 60;
 export interface ReadContext extends Call {
   pool: SiteConnections;
   log: EngineLog;
+  /** Only in a command that opens the bucket: its address and keys, as the stack has them. */
+  readBucket?: () => Promise<BucketAccess | undefined>;
 }
 
 interface KnownGuest {

@@ -62,11 +62,12 @@ export function renderSiteJson(site: SiteModel): string {
  * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
  * and put a VM of a named network into the LAN. They refuse another version. Those that know only
  * version 2 would build the VM of a copy without its entry of `modules.machines`. Version 4 has
- * mirrors, version 5 the backups of PVCs, and version 6 the retention of new volumes.
+ * mirrors, and version 6 the retention of new volumes. Before version 7, the units of the backups
+ * would look for their agent and keys in the cluster.
  */
 function versionOf({ vms, hypervisors, copy, cluster }: SiteModel): number {
+  if (cluster?.backup?.bucket !== undefined) return 7;
   if (cluster?.retainVolumes === true) return 6;
-  if (cluster?.backup?.bucket !== undefined) return 5;
   if (cluster?.mirrors !== undefined) return 4;
   if (copy !== undefined) return 3;
   const newer = [

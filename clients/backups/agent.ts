@@ -1,6 +1,16 @@
 /** The requests that the agent of a worker takes, and its answers. provider/agent has the agent. */
 import { z } from "zod";
+import { backupSettingsSchema } from "../../contract/backups";
 import { BACKUP_FAULTS } from "./receipts";
+
+/** The file settings.json beside the agent. */
+export const agentSettings = z.object({
+  settings: backupSettingsSchema.extend({ created: z.string() }),
+  /** The variables of restic. */
+  credentials: z.record(z.string(), z.string()),
+  pingUrl: z.string().optional(),
+});
+export type AgentSettings = z.infer<typeof agentSettings>;
 
 const claim = z.object({ namespace: z.string(), name: z.string() });
 /** Files of a snapshot, for a PVC. `source` is the name that their PVC has in the snapshot. */

@@ -4,7 +4,6 @@ import {
   BACKUP_ANNOTATION,
   BACKUP_NAMESPACE,
   BACKUP_SETTINGS_NAME,
-  PING_URL_ENTRY,
   REPOSITORY_IDS_NAME,
   backupSettingsSchema,
 } from "../../contract/backups";
@@ -15,7 +14,6 @@ import type { KubePvc } from "../kube/volumes";
 
 const NAMESPACE_API = `/api/v1/namespaces/${BACKUP_NAMESPACE}`;
 export const BACKUP_MAPS_API = `${NAMESPACE_API}/configmaps`;
-export const BACKUP_SECRET_API = `${NAMESPACE_API}/secrets/${BACKUP_SETTINGS_NAME}`;
 
 export interface InstalledBackups extends BackupSettings {
   /** When the cluster has got its backups, in RFC 3339. */
@@ -41,20 +39,6 @@ export const REPOSITORY_IDS_API = `${BACKUP_MAPS_API}/${REPOSITORY_IDS_NAME}`;
 export async function readRepositoryIds(objects: ObjectApi): Promise<Record<string, string>> {
   const { ids = "{}" } = entries.parse((await objects.get(REPOSITORY_IDS_API))?.["data"] ?? {});
   return entries.parse(JSON.parse(ids));
-}
-
-export interface BackupSecrets {
-  credentials: Record<string, string>;
-  pingUrl: string | undefined;
-}
-
-/** Empty if the Secret is missing. */
-export async function readBackupSecrets(objects: ObjectApi): Promise<BackupSecrets> {
-  const data = entries.parse((await objects.get(BACKUP_SECRET_API))?.["data"] ?? {});
-  const { [PING_URL_ENTRY]: pingUrl, ...credentials } = Object.fromEntries(
-    Object.entries(data).map(([name, value]) => [name, Buffer.from(value, "base64").toString()]),
-  );
-  return { credentials, pingUrl };
 }
 
 /** Whether the owner has excluded the PVC, or it ends with its pod. */

@@ -34,13 +34,20 @@ export const inputs = bucketInputs.extend({
     .describe("none, hourly, daily or weekly: the backups of the cluster."),
   excludedNamespaces: z.array(z.string()).describe("Namespaces whose PVCs get no backups."),
   stoppedMembers: z.array(z.string()).describe("Host names of members that may be down."),
+  members: z
+    .array(z.string())
+    .optional()
+    .describe("HOST/VM of each member that can be reached. A change brings it the agent and keys."),
   giteaClaim: settings.giteaClaim.describe("NAMESPACE/NAME of the PVC of the site's Gitea."),
 });
 export type Inputs = z.infer<typeof inputs>;
 
 export const outputs = z.object({
   changed: z.array(z.string()).describe("The objects that are missing in the cluster, or differ."),
-  agent: z.string().describe("SHA-256 of the workers' agent in the cluster."),
+  outdatedVms: z
+    .array(z.string())
+    .default([])
+    .describe("The members that lack the present agent or keys, and other VMs that have any."),
   pending: z.array(z.string()).describe("The repositories that have not been opened yet."),
 });
 export type State = z.infer<typeof outputs>;
@@ -49,7 +56,8 @@ export const declaration = {
   type: "Backups",
   description:
     "The settings, the keys and the program with which the workers back up all PVCs, in the " +
-    "namespace pulumi-microvm. Removing the resource deletes them, and nothing in the bucket.",
+    "/etc share of each member, and the rights of that program in the cluster. Removing the " +
+    "resource deletes them, and nothing in the bucket.",
   inputs,
   outputs,
   ...SECRET_PROPERTIES.Backups,

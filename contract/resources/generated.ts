@@ -596,6 +596,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     excludedNamespaces?: unknown;
     /** Host names of members that may be down. */
     stoppedMembers?: unknown;
+    /** HOST/VM of each member that can be reached. A change brings it the agent and keys. */
+    members?: unknown;
     /** NAMESPACE/NAME of the PVC of the site's Gitea. */
     giteaClaim?: unknown;
   };
@@ -878,8 +880,8 @@ export interface OutputDescriptions extends Record<string, unknown> {
   Backups: {
     /** The objects that are missing in the cluster, or differ. */
     changed?: unknown;
-    /** SHA-256 of the workers' agent in the cluster. */
-    agent?: unknown;
+    /** The members that lack the present agent or keys, and other VMs that have any. */
+    outdatedVms?: unknown;
     /** The repositories that have not been opened yet. */
     pending?: unknown;
   };
@@ -972,8 +974,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   Backups: [
     "repository", "region", "ca", "password", "accessKey", "secretKey", "retention", "cluster",
     "caFingerprint", "isTemporary", "pingUrl", "pvcSchedule", "checkSchedule", "checkDays",
-    "clusterSchedule", "excludedNamespaces", "stoppedMembers", "giteaClaim", "changed", "agent",
-    "pending",
+    "clusterSchedule", "excludedNamespaces", "stoppedMembers", "members", "giteaClaim", "changed",
+    "outdatedVms", "pending",
   ],
   SiteBackup: [
     "repository", "region", "ca", "password", "accessKey", "secretKey", "retention", "directories",

@@ -45,11 +45,11 @@ let
 
   # All faults are reported together, so that a user can fix them in one pass.
   faults =
-    if !(elem (site.version or null) [ 1 2 3 4 5 6 ]) then
+    if !(elem (site.version or null) [ 1 2 3 4 5 6 7 ]) then
       [
         (
           "site.json has version ${toString (site.version or "none")}; "
-          + "mkSite supports version 1 to 6"
+          + "mkSite supports version 1 to 7"
         )
       ]
     else

@@ -17,12 +17,14 @@ import { hasBucketOnlyInTree } from "../../site/gitops/backups";
 import type { SiteModel } from "../../site/model";
 import { stackRepository } from "../../site/stack";
 import { stackSecrets } from "../pulumi/config";
+import { isResource, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import { installRemedy } from "../terminal/programs";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { readSiteQuietly, tryFindStackSite } from "./site";
+import { withRevealedSecrets } from "./stack";
 import type { StackState } from "./state";
 
 const SET_UP = ownCommand("backup setup --no-deploy");
@@ -95,6 +97,15 @@ export async function findStackBucket(
   }
   if (repository === "") throw new Error(BUCKET_IN_TREE);
   return undefined;
+}
+
+/** The repository of a temporary cluster is named after its CA, which only the state has. */
+export function findTemporaryBucket({ resources }: StackState): BucketAccess | undefined {
+  const backups = withRevealedSecrets(resources.filter((one) => isResource(one, "Backups")));
+  const inputs = selectResources(backups, "Backups")[0]?.inputs;
+  const repository = inputs?.isTemporary ? inputs.repository : undefined;
+  if (inputs === undefined || repository === undefined) return undefined;
+  return { repository, credentials: toResticCredentials(repository, inputs, inputs) };
 }
 
 /** Undefined if the site has no bucket. */

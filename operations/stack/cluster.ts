@@ -11,6 +11,7 @@ import { isResource, resourceToken, selectResources } from "../pulumi/resources"
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { findStackBucket, findTemporaryBucket } from "./bucket";
 import { withRevealedSecrets } from "./stack";
 import type { StackHosts } from "./stackHosts";
 import { withStackHosts } from "./state";
@@ -36,8 +37,12 @@ export function withStackCluster<T>(
   flags: StackFlags,
   work: (cluster: StackCluster) => Promise<T>,
 ): Promise<T> {
-  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> =>
-    work(openStackCluster(terminal, stackHosts, state));
+  const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> => {
+    const cluster = openStackCluster(terminal, stackHosts, state);
+    const readBucket = async () =>
+      findTemporaryBucket(state) ?? findStackBucket(terminal, flags, state);
+    return work({ ...cluster, context: { ...cluster.context, readBucket } });
+  };
   return withStackHosts(terminal, flags, withContext, "hosts and cluster");
 }
 

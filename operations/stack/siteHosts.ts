@@ -8,6 +8,7 @@ import { readUrnPrefix } from "../pulumi/config";
 import { resourceToken } from "../pulumi/resources";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
+import { readBucketAccess } from "./bucket";
 import { hostsConfig } from "./site";
 import { withOpenHosts } from "./stackHosts";
 
@@ -32,7 +33,7 @@ export async function openSiteAccess(site: Omit<SiteAccess, "config">): Promise<
 
 /** Runs the work with new connections, because each step changes what the last one has read. */
 export function withSiteHosts<T>(
-  { terminal, flags, config, signal, lockHolder }: SiteAccess,
+  { terminal, flags, model, config, signal, lockHolder }: SiteAccess,
   work: (context: Context) => Promise<T>,
 ): Promise<T> {
   const prefix = readUrnPrefix(flags);
@@ -41,6 +42,7 @@ export function withSiteHosts<T>(
     if (lockHolder !== undefined) hosts.pool.clusterLock.sharedHolder = lockHolder;
     const urn = `${prefix}${resourceToken("K0sCluster")}::cluster`;
     const context = hosts.context(urn, (text) => terminal.note(text));
-    return work({ ...within(context, WORK_SECONDS), workSeconds: STEP_SECONDS });
+    const readBucket = () => readBucketAccess({ model, flags });
+    return work({ ...within(context, WORK_SECONDS), workSeconds: STEP_SECONDS, readBucket });
   });
 }

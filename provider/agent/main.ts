@@ -1,10 +1,9 @@
 /**
  * The agent of the backups. It runs as root on a worker: `node agent.js REQUEST`.
- * The provider stores its bundle in the cluster, and backup-agent.sh fetches it for each run.
  *
- * - The provider stores everything in the cluster: the settings, the keys, and the agent, which is
- *   one file of JavaScript. A timer of the worker fetches it with the kubelet's login. So a new or
- *   recovered worker needs no further step, and an upgrade changes no system.
+ * - The agent is one file of JavaScript. The provider puts it into the /etc share of each member,
+ *   with the settings and the keys: provider/resources/backups/files.ts. So a new agent or key
+ *   changes no system, and no right in the cluster reaches them.
  * - The agent reads PVCs, volumes and pods as a user of its own. It can create only *holders*: pods
  *   without an image, which make the kubelet mount a volume of the network. An admission policy
  *   enforces that.

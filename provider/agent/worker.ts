@@ -2,11 +2,11 @@
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { request } from "node:https";
 import { hostname } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
-import { readBackupSecrets, readBackupSettings } from "../../clients/backups/installation";
+import { agentSettings } from "../../clients/backups/agent";
 import type { InstalledBackups } from "../../clients/backups/installation";
 import { Restic } from "../../clients/backups/restic";
 import { sendHttpRequest } from "../../clients/kube/connection";
@@ -14,6 +14,8 @@ import { parseKubeApiError } from "../../clients/kube/failure";
 import { KubeRestClient } from "../../clients/kube/objectClient";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
 import { BACKUP_USER } from "../../contract/backups";
+import { ownCommand } from "../../contract/commands";
+import { fromJson } from "../../contract/json";
 import { spareBytes } from "./room";
 
 /** backup-agent.sh makes it. It is in memory. */
@@ -43,11 +45,16 @@ export async function openWorker(
 ): Promise<Worker> {
   const env = z.object({ KUBECONFIG: z.string(), K0S_DATA: z.string() }).parse(process.env);
   const objects = new KubeRestClient(loginAsKubelet(env.KUBECONFIG), { deadline: 0, signal });
-  const [settings, { credentials, pingUrl }] = await Promise.all([
-    readBackupSettings(objects),
-    readBackupSecrets(objects),
-  ]);
-  if (settings === undefined) throw new ProviderError("input", "the cluster has no bucket");
+  const file = join(dirname(process.argv[1] ?? ""), "settings.json");
+  const stated = fromJson(agentSettings, readFileSync(file, "utf8"));
+  if (stated === undefined) {
+    throw new ProviderError(
+      "input",
+      `${file} is damaged`,
+      `To write it again: ${ownCommand("up")}`,
+    );
+  }
+  const { settings, credentials, pingUrl } = stated;
   const diskDirectory = join(env.K0S_DATA, "pulumi-microvm");
   const runDirectory = join(AGENT_RUN_DIRECTORY, "backups");
   mkdirSync(runDirectory, { recursive: true, mode: 0o700 });

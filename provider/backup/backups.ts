@@ -8,7 +8,7 @@
  * - A repeated upgrade reuses a backup from the last 24 hours. Otherwise, the attempts would
  *   displace the backups from before the upgrade.
  * - Only a controller can make a backup of the cluster, so its timer uploads it. It reads the
- *   bucket's address and keys from the cluster, so no secret is in a system.
+ *   bucket's address and keys from its /etc share, so no secret is in a system.
  * - These backups have their own repository. The index of the PVCs' repository could exceed a
  *   controller's memory. Their host name is the cluster's identity, so a new cluster never prunes a
  *   lost one's. A restore adds its time to the identity, because the former cluster may run on.

@@ -1,115 +1,18 @@
-/** The resources `Backups` and `SiteBackup`, with a real API server, restic and S3 server. */
-import { execFileSync, spawn } from "node:child_process";
-import type { ChildProcess } from "node:child_process";
-import { X509Certificate } from "node:crypto";
-import { once } from "node:events";
+/** The resource `Backups`, with a real API server, restic and S3 server. */
 import * as fs from "node:fs";
-import { connect, createServer } from "node:net";
-import { tmpdir } from "node:os";
-import { delimiter, dirname, join } from "node:path";
-import { z } from "zod";
 import { errorText } from "../../base/errors";
 import { buildHolderSpec } from "../../clients/backups/holder";
-import { readBackupSecrets, readBackupSettings } from "../../clients/backups/installation";
-import { BACKUP_MAPS_API, BACKUP_SECRET_API } from "../../clients/backups/installation";
-import { digestWorkingFiles } from "../../clients/git/workingFiles";
-import { assembleScript } from "../../clients/ssh/script";
-import { BACKUP_USER, toResticCredentials } from "../../contract/backups";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
-import { OBJECT_STORE_KEY, objectStoreCommand } from "../../lab/standIns/objectStore";
+import { BACKUP_MAPS_API, readBackupSettings } from "../../clients/backups/installation";
+import { Applier } from "../../clients/kube/apply";
+import { BACKUP_USER } from "../../contract/backups";
+import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { HostPool } from "../../provider/lifecycle/pool";
-import { waitFor } from "../../support/progress";
-import { Stack } from "../scripts/stack";
-import type { Program } from "../scripts/stack";
-import { identity } from "../unit/clients/kube/apiServer";
-import { limits, startCluster } from "./cluster";
-import type { Cluster } from "./cluster";
+import { KEYS, PASSWORD, cluster, dataOf, deadBucket, hosts, inBucket } from "./backupSite";
+import { restic, site, stack, upload } from "./backupSite";
+import { limits } from "./cluster";
 
-const scratch = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "backups-")));
-const stack = new Stack("prod", () => ({ hosts: "{}" }), 120);
-const environment = { ...process.env };
-let cluster: Cluster;
-let store: ChildProcess;
-let bucket: string;
-/** Nothing listens there. */
-let deadBucket: string;
-
-async function freePort(): Promise<number> {
-  const server = createServer();
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  const { port } = z.object({ port: z.number() }).parse(server.address());
-  await once(server.close(), "close");
-  return port;
-}
-
-beforeAll(async () => {
-  cluster = await startCluster();
-  jest.spyOn(HostPool.prototype, "cluster").mockReturnValue(cluster.access);
-  const programs = [await ensureRestic(), dirname(cluster.helm)];
-  process.env["PATH"] = [...programs, process.env["PATH"]].join(delimiter);
-  const port = await freePort();
-  const { command, env } = await objectStoreCommand(scratch, `127.0.0.1:${port}`, "backups");
-  store = spawn(command[0] ?? "", command.slice(1), { env, stdio: "ignore" });
-  await waitFor("the S3 server", 60, async () => {
-    const socket = connect(port, "127.0.0.1");
-    const fault = await once(socket, "connect").then(() => undefined, errorText);
-    socket.destroy();
-    return fault;
-  });
-  bucket = `s3:http://127.0.0.1:${port}/backups`;
-  deadBucket = `s3:http://127.0.0.1:${await freePort()}/backups`;
-}, 3_600_000);
-afterAll(async () => {
-  store.kill();
-  await cluster.stop();
-  process.env = environment;
-  fs.rmSync(scratch, { recursive: true });
-});
-beforeEach(() => void stack.warnings.splice(0));
-
-const KEYS = { accessKey: OBJECT_STORE_KEY.id, secretKey: OBJECT_STORE_KEY.secret };
-const access = (end = "") => ({ repository: `${bucket}/site.prod${end}`, password: "p", ...KEYS });
-
-const site = (more: object = {}): Program => ({
-  "Backups backups": {
-    ...access(),
-    cluster: "production",
-    caFingerprint: new X509Certificate(identity.ca).fingerprint256,
-    isTemporary: false,
-    pvcSchedule: "0 2 * * *",
-    checkSchedule: "17 5 * * *",
-    checkDays: 28,
-    clusterSchedule: "daily",
-    excludedNamespaces: [],
-    stoppedMembers: [],
-    ...more,
-  },
-});
-
-const inBucket = (...path: string[]): string => join(scratch, "objects", "backups", ...path);
-const dataOf = async (name: string) =>
-  (await cluster.objects.get(`${BACKUP_MAPS_API}/${name}`))?.["data"];
-
-function restic(end: string, password: string, ...words: string[]): string {
-  const login = { AWS_ACCESS_KEY_ID: KEYS.accessKey, AWS_SECRET_ACCESS_KEY: KEYS.secretKey };
-  const env = { ...process.env, ...login, RESTIC_PASSWORD: password };
-  const args = ["--no-cache", "-r", access(end).repository, ...words];
-  return execFileSync("restic", args, { env, encoding: "utf8", stdio: "pipe" });
-}
-
-/** Runs a controller's upload of a backup, and returns the result in that namespace. */
-async function upload(namespace = "pulumi-microvm"): Promise<unknown> {
-  fs.writeFileSync(join(scratch, "a.tar.gz.age"), "archive");
-  const KUBECONFIG = join(scratch, "kubeconfig");
-  fs.writeFileSync(KUBECONFIG, cluster.kubeconfig);
-  const script = `${assembleScript("k0s-upload")}
-    RUN=${scratch} K0S_BACKUPS=${scratch} archive_name=a.tar.gz.age
-    run_k0s() { shift; "$@"; }
-    upload_backup 60 2>&1 || true`;
-  execFileSync("sh", ["-c", script], { env: { ...process.env, KUBECONFIG } });
-  const path = `/api/v1/namespaces/${namespace}/configmaps/cluster-backup-result`;
-  return (await cluster.objects.get(path))?.["data"];
-}
+const settingsOf = (vm: string): unknown =>
+  JSON.parse(fs.readFileSync(hosts.agentPath(vm, "settings.json"), "utf8"));
 
 describe("Backups", () => {
   test("a bucket that is down blocks nothing, and stays pending", async () => {
@@ -128,16 +31,15 @@ describe("Backups", () => {
     expect(fs.readdirSync(inBucket()).filter((name) => name.startsWith("site"))).toEqual([
       "site.prod",
       "site.prod.cluster",
-      "site.prod.site",
     ]);
     expect(await readBackupSettings(cluster.objects)).toMatchObject({ checkDays: 28 });
-    expect(JSON.stringify(await dataOf("backups"))).not.toContain(KEYS.secretKey);
-    expect(await readBackupSecrets(cluster.objects)).toMatchObject({
-      credentials: { RESTIC_PASSWORD: "p", AWS_SECRET_ACCESS_KEY: KEYS.secretKey },
+    expect(settingsOf("kw1")).toMatchObject({
+      settings: await readBackupSettings(cluster.objects),
+      credentials: { RESTIC_PASSWORD: PASSWORD, AWS_SECRET_ACCESS_KEY: KEYS.secretKey },
       pingUrl: "https://monitor.example.org/a",
     });
     await stack.up(site());
-    expect((await readBackupSecrets(cluster.objects)).pingUrl).toBeUndefined();
+    expect(settingsOf("kw1")).not.toHaveProperty("pingUrl");
     expect(await stack.preview(site())).toEqual([]);
   });
 
@@ -151,11 +53,11 @@ describe("Backups", () => {
   test("drift is repaired, another agent too, and the result of the check stays", async () => {
     const result = { data: { result: "{}" } };
     await cluster.request("PATCH", `${BACKUP_MAPS_API}/backup-check-result`, result);
-    await cluster.request("PATCH", `${BACKUP_MAPS_API}/backup-agent`, { data: { "agent.js": "" } });
-    await cluster.request("DELETE", BACKUP_SECRET_API);
+    await cluster.request("PATCH", `${BACKUP_MAPS_API}/backups`, { data: { settings: "" } });
+    fs.writeFileSync(hosts.agentPath("kw2", "agent.js"), "");
     expect(await stack.preview(site())).toEqual([
       "Backups backups changed",
-      "Backups backups agent",
+      "Backups backups outdatedVms",
     ]);
     await stack.up(site());
     expect(await stack.preview(site())).toEqual([]);
@@ -164,9 +66,13 @@ describe("Backups", () => {
 
   test("a controller uploads with these settings, and never creates a repository", async () => {
     expect(await upload()).toMatchObject({ name: "a.tar.gz.age", fault: "" });
-    expect(restic(".cluster", "p", "dump", "latest", "a.tar.gz.age")).toBe("archive");
+    expect(restic(".cluster", PASSWORD, "dump", "latest", "a.tar.gz.age")).toBe("archive");
     fs.rmSync(inBucket("site.prod.cluster"), { recursive: true });
     expect(JSON.stringify(await upload())).toContain("repository does not exist");
+  });
+
+  test("a controller without the keys records that", async () => {
+    expect(JSON.stringify(await upload("web"))).toContain("does not have the keys of the bucket");
   });
 
   test("GUARD: a wiped repository is not begun anew", async () => {
@@ -175,28 +81,67 @@ describe("Backups", () => {
   });
 });
 
-describe("the rights", () => {
-  const NODE = { user: "system:node:kw1", groups: ["system:nodes"] };
-  const AGENT = { user: BACKUP_USER };
-  const own = (resource: string, name: string) => ({ namespace: "pulumi-microvm", resource, name });
+describe("a cluster of 0.18.0", () => {
+  const metadata = (name: string) => ({ name, namespace: "pulumi-microvm" });
+  const RBAC = "rbac.authorization.k8s.io";
+  const ROLES = `/apis/${RBAC}/v1/namespaces/pulumi-microvm/roles`;
+  const NODES = `${BACKUP_USER}:nodes`;
+  const reads = (resource: string) => [{ apiGroups: [""], resources: [resource], verbs: ["get"] }];
+  const OBJECTS = [
+    { kind: "Secret", metadata: metadata("backups"), data: { RESTIC_PASSWORD: btoa(PASSWORD) } },
+    { kind: "ConfigMap", metadata: metadata("backup-agent"), data: { "agent.js": "code" } },
+    { kind: "ConfigMap", metadata: metadata("backups"), data: { settings: "", credentials: "a" } },
+    { kind: "Role", metadata: metadata(BACKUP_USER), rules: reads("secrets") },
+    { kind: "Role", metadata: metadata(NODES), rules: reads("configmaps") },
+    {
+      kind: "RoleBinding",
+      metadata: metadata(NODES),
+      roleRef: { apiGroup: RBAC, kind: "Role", name: NODES },
+    },
+  ];
+  const remains = async (): Promise<string[]> => {
+    const paths = ["/api/v1/secrets", BACKUP_MAPS_API, ROLES, ROLES.replace(/s$/, "bindings")];
+    const text = JSON.stringify(await Promise.all(paths.map((one) => cluster.objects.list(one))));
+    const signs = ["RESTIC_PASSWORD", "backup-agent", '"credentials"', '"secrets"', NODES];
+    return signs.filter((sign) => text.includes(sign));
+  };
+  /** The guests whose units were renewed, each with what the cluster still had then. */
+  const renewed: string[] = [];
 
-  test.each([
-    [NODE, "get", own("configmaps", "backup-agent"), true],
-    [NODE, "get", own("secrets", "backups"), false],
-    [NODE, "impersonate", { resource: "users", name: BACKUP_USER }, true],
-    [NODE, "impersonate", { resource: "users", name: "admin" }, false],
-    [AGENT, "get", own("secrets", "backups"), true],
-    [AGENT, "get", { namespace: "shop", resource: "secrets", name: "backups" }, false],
-    [AGENT, "patch", own("configmaps", "backup-check-result"), true],
-    [AGENT, "patch", own("configmaps", "backup-agent"), false],
-    [AGENT, "list", { resource: "persistentvolumeclaims" }, true],
-    [AGENT, "delete", { resource: "persistentvolumeclaims" }, false],
-  ])("%j: %s %j: %s", async (who, verb, what, allowed) => {
-    const spec = { ...who, resourceAttributes: { verb, ...what } };
-    const path = "/apis/authorization.k8s.io/v1/subjectaccessreviews";
-    expect((await cluster.objects.create(path, { spec })).status).toMatchObject({ allowed });
+  beforeEach(async () => {
+    const applier = new Applier(cluster.access, limits(), OWN_FIELD_MANAGER);
+    for (const one of OBJECTS) {
+      await applier.apply({ apiVersion: /Role/.test(one.kind) ? `${RBAC}/v1` : "v1", ...one });
+    }
+    renewed.length = 0;
+    const guest = (_: string, { name }: { name: string }) => ({
+      transfer: async () => renewed.push(`${name} ${(await remains()).length}`),
+    });
+    jest.spyOn(HostPool.prototype, "guest").mockImplementation(guest);
   });
 
+  test("one up renews the running members, and only then deletes the agent and keys", async () => {
+    expect(await stack.preview(site({ checkDays: 7 }))).toEqual(["Backups backups changed"]);
+    await stack.up(site({ checkDays: 7 }));
+    expect(renewed).toEqual(["kc1 5", "kw2 5"]);
+    expect(await remains()).toEqual([]);
+    expect(await stack.preview(site({ checkDays: 7 }))).toEqual([]);
+  });
+
+  test("GUARD: they stay for a member whose host is in maintenance", async () => {
+    hosts.isHv2InMaintenance = true;
+    await stack.up(site());
+    expect(stack.warnings).toEqual([expect.stringContaining("host of kw2 is in maintenance")]);
+    expect(await remains()).toHaveLength(5);
+    expect(await stack.preview(site())).toEqual([]);
+    hosts.isHv2InMaintenance = false;
+    await stack.up(site());
+    expect(renewed).toEqual(["kc1 5", "kc1 5", "kw2 5"]);
+    expect(await remains()).toEqual([]);
+  });
+});
+
+describe("the pods of the agent", () => {
   const PODS = "/api/v1/namespaces/default/pods";
   const asAgent = (method: string, path: string, body?: object): Promise<string> => {
     const headers = { "content-type": "application/json", "impersonate-user": BACKUP_USER };
@@ -234,88 +179,9 @@ describe("the rights", () => {
   });
 });
 
-describe("SiteBackup", () => {
-  const sh = (cwd: string, script: string): string =>
-    execFileSync("sh", ["-ec", script], { cwd, encoding: "utf8", stdio: "pipe" });
-  const checkouts = {
-    directories: [join(scratch, "home", "site"), join(scratch, "home", "tree")],
-    settingsFile: join(scratch, "home", "site", "Pulumi.prod.yaml"),
-  };
-  const withRepository = async (more: object = {}): Promise<Program> => ({
-    ...site({ checkDays: 7 }),
-    "SiteBackup repository": {
-      ...access(".site"),
-      ...checkouts,
-      files: await digestWorkingFiles(checkouts),
-      retention: { last: 1, daily: 0 },
-      ...more,
-    },
-  });
-
-  beforeAll(() => {
-    sh(
-      scratch,
-      `commit() { git add -A; git -c user.name=a -c user.email=a@example.org commit -qm "$1"; }
-      git init -qb main origin; cd origin; echo 1 >site.yaml; echo gone >gone; commit first
-      printf 'Pulumi.*.yaml\\nnode_modules\\n' >.gitignore; commit second
-      git clone -q --depth=1 "file://$PWD" ../home/site; git clone -q . ../home/tree
-      cd ../home/site; git config http.extraHeader "Authorization: token"
-      echo 2 >site.yaml; rm gone; ln -s site.yaml link
-      echo secure >Pulumi.prod.yaml; echo >node_modules`,
-    );
-  });
-
-  test("the passphrase brings back working repositories, without their configuration", async () => {
-    process.env["PULUMI_CONFIG_PASSPHRASE"] = "first phrase";
-    await stack.up(await withRepository());
-    expect(stack.warnings).toEqual([]);
-    expect(await stack.preview(await withRepository())).toEqual([]);
-    const target = join(scratch, "restored");
-    restic(".site", "first phrase", "restore", "latest", "--target", target);
-    const seen = sh(join(target, "site"), "git status -s --ignored; git log --format=%s");
-    expect(seen).toBe(" D gone\n M site.yaml\n?? link\n!! Pulumi.prod.yaml\nsecond\n");
-    expect(sh(target, "cat site/.git/config")).not.toMatch(/remote|token/);
-    expect(sh(join(target, "tree"), "git status -s; git log --format=%s")).toBe("second\nfirst\n");
-    const moved = {
-      directories: [join(target, "site"), join(target, "tree")],
-      settingsFile: join(target, "site", "Pulumi.prod.yaml"),
-    };
-    expect(await digestWorkingFiles(moved)).toBe(await digestWorkingFiles(checkouts));
-  });
-
-  test("GUARD: a new passphrase replaces the earlier one", async () => {
-    process.env["PULUMI_CONFIG_PASSPHRASE"] = "second phrase";
-    fs.writeFileSync(checkouts.settingsFile, "encrypted anew");
-    await stack.up(await withRepository());
-    expect(stack.warnings).toEqual([]);
-    expect(JSON.parse(restic(".site", "second phrase", "snapshots", "--json"))).toHaveLength(1);
-    expect(() => restic(".site", "first phrase", "snapshots")).toThrow("wrong password");
-  });
-
-  test("a bucket that is down gives a warning, and the backup stays pending", async () => {
-    const down = await withRepository({ repository: `${deadBucket}/site.prod.site` });
-    await stack.up(down);
-    expect(stack.warnings).toEqual([expect.stringContaining("The next up tries again")]);
-    expect(await stack.preview(down)).toEqual(["SiteBackup repository status"]);
-  });
-});
-
-test("the removal takes the keys out of the cluster, and nothing out of the bucket", async () => {
+test("the removal takes the keys from the members, and nothing out of the bucket", async () => {
   await stack.destroy();
   expect(await cluster.objects.list(BACKUP_MAPS_API)).toEqual([]);
-  expect(await cluster.objects.get(BACKUP_SECRET_API)).toBeUndefined();
+  expect(["kc1", "kw1", "kw2"].filter((vm) => fs.existsSync(hosts.agentPath(vm)))).toEqual([]);
   expect(fs.existsSync(inBucket("site.prod", "config"))).toBe(true);
-});
-
-test("a controller of a site that still has K8up uploads with its settings", async () => {
-  restic(".cluster", "p", "init");
-  const k8up = "/api/v1/namespaces/k8up";
-  const stringData = toResticCredentials(bucket, access(), {});
-  const credentials = Object.keys(stringData).map((name) => `${name} secret keys ${name}\n`);
-  const { repository } = access();
-  const data = { repository, clusterSchedule: "daily", credentials: credentials.join("") };
-  await cluster.objects.create("/api/v1/namespaces", { metadata: { name: "k8up" } });
-  await cluster.objects.create(`${k8up}/secrets`, { metadata: { name: "keys" }, stringData });
-  await cluster.objects.create(`${k8up}/configmaps`, { metadata: { name: "backup-store" }, data });
-  expect(await upload("k8up")).toMatchObject({ fault: "" });
 });

@@ -319,8 +319,8 @@ describe("mkSite rejects", () => {
   });
 
   test("a site of another version", () => {
-    expect(complaint("t.systems { version = 7; } { }")).toContain(
-      "site.json has version 7; mkSite supports version 1 to 6",
+    expect(complaint("t.systems { version = 8; } { }")).toContain(
+      "site.json has version 8; mkSite supports version 1 to 7",
     );
   });
 });

@@ -238,6 +238,7 @@ exit ${code}
       .replace("SYSTEMS=/run\n", `SYSTEMS=${this.path("systems")}\n`)
       .replace("SYS=/sys PROC=/proc DEV=/dev", (line) => line.replaceAll("=", `=${this.root}`))
       // On a hypervisor, the same path is below the directory of a VM.
+      .replace("BACKUP_AGENT=/etc/", `BACKUP_AGENT=${this.path("etc")}/`)
       .replace("K0S_BACKUPS=/etc/", `K0S_BACKUPS=${this.path("etc")}/`);
     return PLACES.reduce((moved, [from, to]) => moved.replaceAll(from, this.path(to)), systems);
   }

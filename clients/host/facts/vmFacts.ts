@@ -40,6 +40,8 @@ export interface VmFact {
   startedSeconds?: number;
   /** Public SSH host key of the guest. */
   hostKey?: string;
+  /** The intact files of the backups' agent in its share, and their digest. Absent without one. */
+  agentParts?: string[];
   /** What was ignored because the guest made it malformed. Absent if there is nothing. */
   malformed?: string[];
   autostart: boolean;
@@ -87,6 +89,7 @@ export const VM_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
   ["started", [NAME_PATTERN, NUMBER_PATTERN]],
   ["hardware", [NAME_PATTERN, PATH_PATTERN, NAME_PATTERN]],
   ["hostkey", [NAME_PATTERN, /^ssh-ed25519 \S+/]],
+  ["agent-part", [NAME_PATTERN, ANY_TEXT]],
   ["active", [NAME_PATTERN, ANY_TEXT]],
 ];
 
@@ -140,6 +143,10 @@ export function parseVmFacts(of: ProbeRows): Map<string, VmFact> {
     if (known !== undefined) known.malformed = [...new Set([...(known.malformed ?? []), what])];
   }
   for (const [name = ""] of of("held-back")) vm(name).isHeldBack = true;
+  for (const [name = "", part = ""] of of("agent-part")) {
+    const known = vms.get(name);
+    if (known !== undefined) known.agentParts = [...(known.agentParts ?? []), part];
+  }
   addRunning(vms, of);
   addMemory(vms, of);
   addVmms(vms, of);

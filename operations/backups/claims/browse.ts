@@ -15,7 +15,6 @@ import { ownCommand } from "../../../contract/commands";
 import { plural } from "../../../contract/plural";
 import { openBackupAgents } from "../../../observation/backupAgent";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { findStackBucket } from "../../stack/bucket";
 import { withStackCluster } from "../../stack/cluster";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
@@ -46,7 +45,7 @@ function withBucket(
   flags: StackFlags,
   use: (work: BucketWork, call: Context) => Promise<void>,
 ): Promise<ExitCode> {
-  return withStackCluster(terminal, flags, async ({ context, state }) => {
+  return withStackCluster(terminal, flags, async ({ context }) => {
     const call = within(context, CLAIM_WORK_SECONDS);
     const asked = withClaimWork(within(context, CLUSTER_SECONDS), ({ objects }) =>
       readBackupSettings(objects),
@@ -58,8 +57,7 @@ function withBucket(
       return EXIT.done;
     }
     terminal.note(`warning: only the bucket is read, and not the cluster: ${cluster.reason}`);
-    const agents = openBackupAgents(call, () => findStackBucket(terminal, flags, state));
-    await use({ agents, call }, call);
+    await use({ agents: openBackupAgents(call), call }, call);
     return EXIT.done;
   });
 }

@@ -1,14 +1,11 @@
-/** The objects of the backups in the cluster. Pure. */
+/** The objects of the backups in the cluster. None has a key or code. Pure. */
 import type { ObjectToApply } from "../../../clients/kube/apply";
 import {
-  BACKUP_AGENT_NAME,
   BACKUP_NAMESPACE,
   BACKUP_SETTINGS_NAME,
   BACKUP_USER,
   CHECK_RESULT_NAME,
-  PING_URL_ENTRY,
   backupSettingsSchema,
-  toResticCredentials,
 } from "../../../contract/backups";
 import type { Inputs } from "../../../contract/resources/backups";
 
@@ -24,29 +21,15 @@ export const backupConfigMap = (name: string, data?: Record<string, string>): Ob
 });
 
 /** In the order of their creation: the policy before the rights, and the settings last. */
-export function backupObjects(wanted: Inputs, agent: string): ObjectToApply[] {
-  const credentials = toResticCredentials(wanted.repository, wanted, wanted);
-  const secrets = { ...credentials, ...(wanted.pingUrl && { [PING_URL_ENTRY]: wanted.pingUrl }) };
-  const encoded = Object.entries(secrets).map(([name, value]): [string, string] => [
-    name,
-    Buffer.from(value).toString("base64"),
-  ]);
+export function backupObjects(wanted: Inputs): ObjectToApply[] {
   return [
     { apiVersion: "v1", kind: "Namespace", metadata: { name: BACKUP_NAMESPACE } },
     ...HOLDER_POLICY,
     ...RIGHTS,
     // It has no data here, so the result of the daily check stays.
     backupConfigMap(CHECK_RESULT_NAME),
-    backupConfigMap(BACKUP_AGENT_NAME, { "agent.js": agent }),
-    { ...backupConfigMap(BACKUP_SETTINGS_NAME, Object.fromEntries(encoded)), kind: "Secret" },
     backupConfigMap(BACKUP_SETTINGS_NAME, {
       settings: JSON.stringify(backupSettingsSchema.parse(wanted)),
-      // The others are for provider/scripts/guests/k0s-upload.sh.
-      repository: wanted.repository,
-      clusterSchedule: wanted.clusterSchedule,
-      credentials: Object.keys(credentials)
-        .map((name) => `${name} secret ${BACKUP_SETTINGS_NAME} ${name}\n`)
-        .join(""),
     }),
   ];
 }
@@ -78,12 +61,8 @@ const NODES = { kind: "Group", name: "system:nodes" };
 const AGENT = { kind: "User", name: BACKUP_USER };
 
 const RIGHTS = [
-  ...grant(NODES, BACKUP_NAMESPACE, [
-    rule(["get"], ["configmaps"], { resourceNames: [BACKUP_AGENT_NAME] }),
-  ]),
   ...grant(NODES, undefined, [rule(["impersonate"], ["users"], { resourceNames: [BACKUP_USER] })]),
   ...grant(AGENT, BACKUP_NAMESPACE, [
-    rule(["get"], ["secrets"], { resourceNames: [BACKUP_SETTINGS_NAME] }),
     rule(READ, ["configmaps"]),
     rule(["patch"], ["configmaps"], { resourceNames: [CHECK_RESULT_NAME] }),
   ]),

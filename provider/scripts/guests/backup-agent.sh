@@ -1,11 +1,13 @@
 # needs: k0s
-# Fetches the agent of the backups from the cluster, with the login of the kubelet. So each worker
-# runs the agent that the last `up` has stored. provider/agent has its source.
+# Finds the agent of the backups on a member. The provider has put it into the /etc share, with its
+# settings and keys: provider/resources/backups/files.ts. provider/agent has its source.
 
+BACKUP_AGENT=/etc/pulumi-microvm/agent
 BACKUP_PROXY=/etc/k0s/backup-proxy
 
-# fetch_agent: sets `agent` to its file. If it cannot, it sets `agent_fault` and returns false.
-fetch_agent() {
+# find_agent: sets `agent` to its file, and exports the login of the kubelet for it. Returns false
+# if the worker has no agent.
+find_agent() {
   # With a node-local load balancer, the server in kubelet.conf may be a dead controller.
   for KUBECONFIG in /run/k0s/nllb/kubeconfig.yaml /run/k0s/kubelet-direct.conf \
     "$k0s_data/kubelet.conf"; do
@@ -13,14 +15,8 @@ fetch_agent() {
   done
   export KUBECONFIG
   mkdir -p "$RUN"
-  agent=$RUN/backup-agent.js
-  if agent_fault=$(run_k0s 60 kubectl --namespace=pulumi-microvm get configmap backup-agent \
-    '--output=jsonpath={.data.agent\.js}' 2>&1 >"$agent.$$" </dev/null); then
-    mv -f "$agent.$$" "$agent"
-    return
-  fi
-  rm -f "$agent.$$"
-  return 1
+  agent=$BACKUP_AGENT/agent.js
+  [ -e "$agent" ]
 }
 
 # The module k0s-node writes networking.proxy into this file, one NAME=VALUE on each line. A unit

@@ -9,10 +9,10 @@ for program in node restic; do
     "$(cat /proc/sys/kernel/hostname) does not have the program $program, which the backups need" \
     "Run up, and restart the VM if it is stale. If it is imported, end its import."
 done
-# A login has the proxy of the machine, through which the API may be unreachable.
+find_agent || fail foreign \
+  "$(cat /proc/sys/kernel/hostname) does not have the agent of the backups" "Run up."
+# A login has the proxy of the machine. The agent uses the one of its timer.
 unset https_proxy HTTPS_PROXY
-fetch_agent || fail operation "the worker cannot read the agent of the backups: $agent_fault" \
-  "Run up."
 use_proxy
 export K0S_DATA="$k0s_data" SCRIPT_NONCE="$p_nonce"
 give node "$agent" "$p_request" </dev/null

@@ -3,8 +3,8 @@
 # decides whether a backup or the daily check is due. It gets a unit of its own, so that a first
 # backup that takes days holds up no later run.
 find_k0s
-if ! fetch_agent; then
-  echo "cannot read the agent of the backups: $agent_fault" >&2
+if ! find_agent; then
+  echo "this worker does not have the agent of the backups: run up" >&2
   exit 1
 fi
 use_proxy

@@ -1,4 +1,4 @@
-# needs: k0s-archive backup-store backup-agent
+# needs: k0s-archive backup-agent
 # Sends a backup of the cluster to the bucket, if the site has one. These backups have their own
 # repository, because the index of the PVCs' repository could exceed the memory of a controller.
 # The provider creates it, and the daily check prunes it.
@@ -6,7 +6,7 @@
 # Only restic may use the proxy.
 kube() (
   unset HTTP_PROXY HTTPS_PROXY
-  run_k0s 60 kubectl --namespace="$store_namespace" "$@"
+  run_k0s 60 kubectl --namespace=pulumi-microvm "$@"
 )
 
 # upload_backup SECONDS: sends the backup that archive_k0s has made, and records the result.
@@ -29,15 +29,29 @@ first_upload_error() {
   printf '%s\n' "${upload_error:-the bucket has not answered in time}"
 }
 
-# If the API does not answer, the daily check finds that the backup is missing.
-wants_upload() {
-  upload_schedule=$(read_entry configmap "$store_map" clusterSchedule) || return
-  if [ -z "$upload_schedule" ]; then
-    # Until `backup setup` has moved a site from K8up, its settings are there.
-    store_namespace=k8up store_map=backup-store
-    upload_schedule=$(read_entry configmap "$store_map" clusterSchedule) || return
+# A controller that lacks the keys of the cluster's bucket tries too, and so records a fault.
+# shellcheck disable=SC1091 # the provider writes the file
+wants_upload() (
+  if [ -e "$BACKUP_AGENT/keys.sh" ]; then
+    . "$BACKUP_AGENT/keys.sh"
+    [ "$store_schedule" != none ]
+  else
+    [ -n "$(kube get configmap backups --ignore-not-found --output=name </dev/null)" ]
   fi
-  [ "${upload_schedule:-none}" != none ]
+)
+
+# open_store DIRECTORY: sets `store`, and exports the variables of restic. The certificate of the
+# bucket's CA goes into the directory.
+# shellcheck disable=SC1091
+open_store() {
+  if [ ! -e "$BACKUP_AGENT/keys.sh" ]; then
+    echo "$(cat /proc/sys/kernel/hostname) does not have the keys of the bucket. Run up." >&2
+    return 1
+  fi
+  . "$BACKUP_AGENT/keys.sh"
+  [ -n "${RESTIC_CACERT:-}" ] || return 0
+  printf '%s\n' "$RESTIC_CACERT" >"$1/ca.pem" || return
+  RESTIC_CACERT=$1/ca.pem
 }
 
 # record_backup FAULT: the result of the last attempt. An empty fault is a success.
@@ -66,6 +80,20 @@ send_backup() {
   timeout 60 restic unlock </dev/null || return
   timeout "$1" restic backup --quiet --retry-lock=5m --host="$identity" ${marks:+"--tag=$marks"} \
     --stdin --stdin-filename="$archive_name"
+}
+
+# Prints the identity of the cluster: UID, or UID.SECONDS after a restore (k0s-retain.sh). It is the
+# host name of its snapshots, so the backups of one cluster never displace another's.
+cluster_identity() {
+  identity_text=$(kube get namespace kube-system \
+    '--output=jsonpath={.metadata.uid}.{.metadata.annotations.pulumi-microvm/restored}') || return
+  case $identity_text in
+    ????????-????-????-????-????????????.*) printf '%s' "${identity_text%.}" ;;
+    *)
+      echo "the answer of the API server has no UID of the namespace kube-system" >&2
+      return 1
+      ;;
+  esac
 }
 
 # Without a state, only these tell a recovery which VMs are abandoned: contract/vmMarks.ts.

@@ -1,4 +1,4 @@
-# needs: facts open-images
+# needs: facts open-images agent-share
 # The facts about VMs in the probe. Uses look, UNSAFE and links of probe.sh. $MICROVMS may be a link
 # to another disk, which only `find -H` follows.
 
@@ -118,6 +118,7 @@ probe_vms() {
     \( -name current -o -name booted \) -printf 'link-time\t%P\t%Ts\n' \
     -o -name flake -type f -printf 'flake\t%P\n' \)
   probe_shares
+  probe_agents
   for directory in "$MICROVMS"/[a-z]*; do
     [ -d "$directory" ] || continue
     vm=${directory##*/}
@@ -223,6 +224,25 @@ probe_shares() {
       system:*) [ -z "$system" ] || fact guest-system "$vm" "${time%%.*}" "$system" ;;
     esac
   done
+}
+
+# What each guest has of the backups' agent: the names of the files that are as agent-write.sh has
+# left them, and their digest. A directory that others can enter counts as empty.
+probe_agents() {
+  look find -H "$MICROVMS" -mindepth 2 -maxdepth 5 \
+    -type d ! -path "$MICROVMS/*/etc" ! -path '*/etc/pulumi-microvm' \
+    ! -path '*/etc/pulumi-microvm/agent' -prune -o ! -path "$UNSAFE" \( \
+    -path '*/etc/pulumi-microvm/agent' -type d -printf '%P\tdirectory\n' ! -perm 700 -prune -o \
+    -path '*/etc/pulumi-microvm/agent/*' \( \
+    \( -name agent.js -o -name settings.json -o -name keys.sh \) -type f \
+    ! -newermt "@$AGENT_TIME" -printf '%P\t%f\n' -o \
+    -name digest -lname '[0-9a-f]*' ! -lname '*[!0-9a-f]*' -printf '%P\t%l\n' \) \) |
+    while IFS=$TAB read -r path part; do
+      case ${path%%/*} in
+        -* | *[!a-z0-9-]*) ;;
+        *) fact agent-part "${path%%/*}" "$part" ;;
+      esac
+    done
 }
 
 host_key_fact() {

@@ -1,4 +1,4 @@
-# needs: begin memory slots tap open-images move-record
+# needs: begin memory slots tap open-images move-record agent-share
 # Shared by the scripts of a VM: its paths, its record, its links, and its rollback.
 # Phases of the record:
 #   ready       nothing is pending
@@ -115,6 +115,7 @@ remove_links() {
 uninstall_vm() {
   remove_files "$STATE/autostart/$p_name"
   stop_for_good
+  remove_agent "$p_name"
   if [ -d "$directory" ]; then remove_links; fi
   remove_files "$GCROOTS/microvm/$p_name" "$GCROOTS/microvm/booted-$p_name" \
     "$GCROOTS/microvm/old-$p_name"

@@ -113,7 +113,7 @@ class BackupCluster {
   /** Does what `up` does for a site with a bucket. */
   async installBackups() {
     if (await readBackupSettings(this.objects)) return;
-    for (const object of backupObjects(SITE, "")) await this.storage.apply(object);
+    for (const object of backupObjects(SITE)) await this.storage.apply(object);
   }
 
   /** The agents of a site whose bucket is this one. */

@@ -116,7 +116,7 @@ describe("site.json", () => {
     const other = withBucket("bucket: rest:https://nas.example.org, checkDays: 7");
     expect(slices(other)).toEqual(slices(withBucket(BUCKET)));
     const unretained = inCluster("  retainVolumes: false")(other);
-    expect(renderSiteJson(parseSite(unretained, "/x.yaml"))).toContain('"version": 5');
+    expect(renderSiteJson(parseSite(unretained, "/x.yaml"))).toContain('"version": 7');
   });
 
   test("a controller's slice has what k0s is configured with, a worker's only its version", () => {
