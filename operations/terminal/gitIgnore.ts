@@ -1,4 +1,4 @@
-/** Keeps a file with secrets out of the Git repository that it is in. */
+/** Keeps a file with secrets or with the data of an app out of the Git repository that it is in. */
 import { appendFileSync, mkdirSync, realpathSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { gitOutput, runGit } from "../../base/git";
@@ -18,6 +18,13 @@ export async function keepOutOfGit(path: string): Promise<string | undefined> {
     ? `warning: Git does not ignore ${path}, which contains a secret. Add it to .gitignore. If ` +
         "Git tracks it, also remove it with `git rm --cached`."
     : `Git now ignores ${path}: see ${list}`;
+}
+
+/** Makes Git ignore a path, which need not exist yet. False if Git would still take it. */
+export async function hideFromGit(path: string): Promise<boolean> {
+  if (!(await canBeCommitted(path))) return true;
+  await exclude(path);
+  return !(await canBeCommitted(path));
 }
 
 /** Outside a repository, the exit code is 128. */

@@ -42,12 +42,13 @@ function follow(text: string, cut: number | "" = ""): boolean {
   expect(found).toHaveLength(1);
   const isLogin = /^ssh \S+\n/.test(found.join(""));
   const script = found.join("").replaceAll("/var/lib", isLogin ? at(HV1) : "\\$ROOT/var/lib");
-  const env = { PATH: process.env["PATH"], CUT: String(cut) };
+  const env = { PATH: process.env["PATH"], HOME: at("home"), CUT: String(cut) };
   return spawnSync("sh", ["-c", `${SSH}\n${script}`], { cwd: directory, env }).status === 0;
 }
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-guide-"));
+  mkdirSync(at("home"));
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
@@ -58,13 +59,15 @@ describe.each([
 ])("a stream that is cut %s", (_, cut) => {
   test("harms neither the last backup nor the image, and the next restore is complete", () => {
     const saved = fill(IMAGE);
-    expect(follow(">vm1-var")).toBe(true);
+    expect(follow(">~/vm1-var")).toBe(true);
+    // The commands run in the user's repository, where Git would take the copy.
+    expect(readdirSync(directory).sort()).toEqual(["home", "root@192.0.2.11"]);
     const newer = fill(IMAGE);
-    expect(follow(">vm1-var", cut)).toBe(false);
-    expect(follow("<vm1-var", cut)).toBe(false);
+    expect(follow(">~/vm1-var", cut)).toBe(false);
+    expect(follow("<~/vm1-var", cut)).toBe(false);
     expect(hashOf(IMAGE)).toBe(newer);
 
-    expect(follow("<vm1-var")).toBe(true);
+    expect(follow("<~/vm1-var")).toBe(true);
     expect(hashOf(IMAGE)).toBe(saved);
     expect(statSync(at(IMAGE)).blocks * 512).toBeLessThan(IMAGE_MIB * 2 ** 20);
     expect(readdirSync(dirname(at(IMAGE)))).toEqual(["var.img"]);

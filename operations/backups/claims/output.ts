@@ -1,34 +1,55 @@
-/** Writes the `--output` of a command that fetches files to this machine. */
-import { chmodSync, lstatSync, mkdirSync, renameSync, statSync } from "node:fs";
+/** Writes the `--output` of each command that fetches data to this machine, out of Git's sight. */
+import { accessSync, chmodSync, constants, lstatSync, mkdirSync } from "node:fs";
+import { renameSync, statSync, writeFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { Writable } from "node:stream";
 import { printable } from "../../../base/printable";
 import { startProgram } from "../../../base/process";
-import { unlessThrown } from "../../../contract/errors";
+import { errorText, unlessThrown } from "../../../contract/errors";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
+import { hideFromGit } from "../../terminal/gitIgnore";
 import { tempPathBeside } from "../../terminal/userFile";
 
 /** Its input ends when this process closes it, or is killed. */
 const REMOVE_AT_END = 'cat >/dev/null; rm -rf -- "$1"';
 
-export function requireNewOutput(output: string): void {
-  const remedy = "Pass a new name in an existing directory with --output.";
-  if (!unlessThrown(() => statSync(dirname(output)).isDirectory())) {
-    failUsage(`${dirname(output)} is not a directory`, remedy);
+const NAME_ANOTHER = "Pass a new name in a directory that you can write to, with --output.";
+
+export function requireOutputDirectory(output: string): void {
+  const directory = dirname(output);
+  if (!unlessThrown(() => statSync(directory).isDirectory())) {
+    failUsage(`${directory} is not a directory`, NAME_ANOTHER);
   }
-  if (unlessThrown(() => lstatSync(output))) failUsage(`${output} exists already`, remedy);
+  try {
+    accessSync(directory, constants.W_OK);
+  } catch (error) {
+    failUsage(`cannot write ${output}: ${errorText(error)}`, NAME_ANOTHER);
+  }
 }
 
-/** `write` creates the path that it gets. The output appears only when it is whole. */
+export function requireNewOutput(output: string): void {
+  requireOutputDirectory(output);
+  if (unlessThrown(() => lstatSync(output))) failUsage(`${output} exists already`, NAME_ANOTHER);
+}
+
+/**
+ * `write` creates the path that it gets. The output appears only when it is whole. Git ignores it
+ * from the first byte on, so that a later `git add --all` cannot take it.
+ */
 export async function writeWholeOutput(
   output: string,
   write: (path: string) => Promise<void>,
 ): Promise<void> {
+  if (!(await hideFromGit(resolve(output)))) {
+    const remedy = "Pass another name with --output, or a path outside the repository.";
+    failUsage(`Git tracks ${output}, or a .gitignore includes it`, remedy);
+  }
   const part = tempPathBeside(resolve(output));
   const options = { output: "duplex", isDetached: true } as const;
   const remover = startProgram("/bin/sh", ["-c", REMOVE_AT_END, "sh", part], options);
   try {
     mkdirSync(part, { mode: 0o700 });
+    writeFileSync(`${part}/.gitignore`, "*\n");
     await write(`${part}/fetched`);
     renameSync(`${part}/fetched`, output);
   } finally {

@@ -1,5 +1,5 @@
 /** `pulumi-microvm backup`: makes, lists, fetches and checks backups of the stack's cluster. */
-import { createWriteStream, openSync, renameSync, rmSync } from "node:fs";
+import { createWriteStream, openSync } from "node:fs";
 import { resolve } from "node:path";
 import { takeReading } from "../../../base/reading";
 import { shellWord } from "../../../base/shell";
@@ -12,12 +12,13 @@ import type { ClusterBackup } from "../../../observation/backups";
 import { backUpCluster, fetchBackup } from "../../../provider/backup/backups";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { withStackCluster } from "../../stack/cluster";
-import { CliError, EXIT, errorText, isFindingError } from "../../terminal/errors";
+import { EXIT, isFindingError } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import { printJson } from "../../terminal/terminal";
 import type { JsonFlag, Terminal } from "../../terminal/terminal";
-import { moveFileAside, tempPathBeside } from "../../terminal/userFile";
+import { moveFileAside } from "../../terminal/userFile";
+import { requireOutputDirectory, writeWholeOutput } from "../claims/output";
 import type { VerifiedBackup } from "./archive";
 import { chooseBackup } from "./choice";
 import type { ChosenClusterBackup } from "./choice";
@@ -89,33 +90,17 @@ export function backupFetchCommand(
   return withStackCluster(terminal, flags, async ({ context }) => {
     const found = chooseBackup(await listBackups(context.pool, context), name, "backup fetch");
     const path = resolve(flags.output ?? found.name);
-    const part = tempPathBeside(path);
-    const fd = openPrivately(part);
-    try {
-      const target = createWriteStream(part, { fd });
+    requireOutputDirectory(path);
+    await writeWholeOutput(path, async (part) => {
+      // With a path, the stream would report an error when nothing listens to it yet.
+      const target = createWriteStream(part, { fd: openSync(part, "wx", 0o600) });
       await fetchBackup(context.pool, context, found, target);
       moveFileAside(terminal, path, (head) => head.startsWith(AGE_HEADER));
-      renameSync(part, path);
-    } finally {
-      rmSync(part, { force: true });
-    }
+    });
     const check = ownCommand(`backup verify ${shellWord(path)}`);
     terminal.print(`${path} is written. Check it: ${check}`);
     return EXIT.done;
   });
-}
-
-/**
- * Opens the file at once. A stream would report a wrong path only later, when nothing listens to
- * its errors yet.
- */
-function openPrivately(file: string): number {
-  try {
-    return openSync(file, "wx", 0o600);
-  } catch (error) {
-    const remedy = "Pass a file in a directory that exists and is writable: -o FILE";
-    throw new CliError(`cannot write the backup: ${errorText(error)}`, EXIT.failed, remedy);
-  }
 }
 
 /** Checks that a cluster can be restored from the backup. */

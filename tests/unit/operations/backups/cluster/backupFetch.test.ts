@@ -1,6 +1,8 @@
 /** `pulumi-microvm backup fetch`: which backup it takes, and where it writes it. */
+import { execFileSync } from "node:child_process";
 import { readdirSync, statSync, writeFileSync } from "node:fs";
 import { listBackups } from "../../../../../observation/backups";
+import { EXIT } from "../../../../../operations/terminal/errors";
 import { fetchBackup } from "../../../../../provider/backup/backups";
 import { place, run, useStandIns } from "../../../cli/standIns";
 
@@ -34,6 +36,12 @@ test("writes a file that only the user can read", async () => {
   expect(readdirSync(place("")).filter((name) => name.startsWith("backup."))).toEqual([]);
 });
 
+test("GUARD: Git does not take the file", async () => {
+  execFileSync("git", ["init", "--quiet", place("repository")]);
+  expect((await run("backup", "fetch", "-o", place("repository/backup"))).code).toBe(0);
+  expect(String(execFileSync("git", ["-C", place("repository"), "status", "--short"]))).toBe("");
+});
+
 test("replaces an earlier backup, and no other file", async () => {
   const names = (): string[] => readdirSync(place("")).filter((name) => name.startsWith("copy"));
   writeFileSync(place("copy.part"), "mine");
@@ -47,8 +55,8 @@ test("replaces an earlier backup, and no other file", async () => {
 
 test("names a directory that does not exist", async () => {
   const { failure } = await run("backup", "fetch", "-o", place("nowhere/backup"));
-  expect(failure).toMatchObject({ exitCode: 1 });
-  expect(String(failure)).toMatch(/cannot write the backup: .*ENOENT: .*nowhere\/backup/);
+  expect(failure).toMatchObject({ exitCode: EXIT.usage });
+  expect(String(failure)).toMatch(/nowhere is not a directory/);
 });
 
 test("takes no older backup while a hypervisor does not answer, unless it is named", async () => {
