@@ -9,8 +9,8 @@ export const CHECKOUT_SPECIFIC_INPUTS: Readonly<Record<string, readonly string[]
   "microvm:index:FluxControllers": ["manifests"],
   // The adopter's source and faults are messages that can name absolute paths.
   "microvm:index:Seed": ["chart.path", "adopter.source", "adopter.faults"],
-  // Untracked files count for its digest.
-  "microvm:index:SiteBackup": ["directories", "settingsFile", "files"],
+  // Its digest covers the commit.
+  "microvm:index:SiteBackup": ["directories", "settingsFile", "siteFile", "files"],
   // A relative path in the site file becomes absolute.
   "pulumi:providers:microvm": ["identityFiles"],
 };

@@ -570,7 +570,7 @@ export interface InputDescriptions extends Record<string, unknown> {
     ca?: unknown;
     /** Password of the repository. Secret. */
     password?: unknown;
-    /** Access key of the bucket, or user of a REST server. Secret. */
+    /** Access key of the bucket, or user of a REST server. */
     accessKey?: unknown;
     /** Its secret key, or the password of that user. Secret. */
     secretKey?: unknown;
@@ -608,19 +608,25 @@ export interface InputDescriptions extends Record<string, unknown> {
     region?: unknown;
     /** Certificate of the CA of the bucket's server, in PEM. */
     ca?: unknown;
-    /** Password of the repository. Secret. */
+    /** The members' password. Its key is removed. Secret. */
     password?: unknown;
-    /** Access key of the bucket, or user of a REST server. Secret. */
+    /** Access key of the bucket, or user of a REST server. */
     accessKey?: unknown;
     /** Its secret key, or the password of that user. Secret. */
     secretKey?: unknown;
     /** How many backups stay, by last, hourly, daily and so on. Default: all stay. */
     retention?: unknown;
-    /** Top directories of the Git repositories. */
+    /** A passphrase encrypts the stack's secrets. */
+    hasStackPassphrase?: unknown;
+    /** Opens the backup of a stack without a passphrase. Secret. */
+    passphrase?: unknown;
+    /** The project, and then the site's other parts. */
     directories?: unknown;
     /** Pulumi.STACK.yaml. It is saved even if Git ignores it. */
     settingsFile?: unknown;
-    /** SHA-256 of the names and the contents of the files. */
+    /** The site file. It is saved even if Git ignores it. */
+    siteFile?: unknown;
+    /** SHA-256 of the commits, and of the files' names and contents. */
     files?: unknown;
   };
 }
@@ -886,8 +892,14 @@ export interface OutputDescriptions extends Record<string, unknown> {
     pending?: unknown;
   };
   SiteBackup: {
-    /** saved; pending: the last attempt has failed. */
+    /** saved, pending, missing, replaced, passphrase refused, no passphrase, other keys. */
     status?: unknown;
+    /** A second password. It lets the provider give the backup a new passphrase. Secret. */
+    stateKey?: unknown;
+    /** Marks the snapshots of this state. It prunes no others. */
+    tag?: unknown;
+    /** ID of the newest snapshot after the last backup. */
+    newest?: unknown;
   };
 }
 
@@ -978,7 +990,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
     "outdatedVms", "pending",
   ],
   SiteBackup: [
-    "repository", "region", "ca", "password", "accessKey", "secretKey", "retention", "directories",
-    "settingsFile", "files", "status",
+    "repository", "region", "ca", "password", "accessKey", "secretKey", "retention",
+    "hasStackPassphrase", "passphrase", "directories", "settingsFile", "siteFile", "files",
+    "status", "stateKey", "tag", "newest",
   ],
 };
