@@ -2,9 +2,6 @@
  * The backups in the bucket of a site. `backup setup` writes their secrets into the configuration
  * of the stack: `BACKUP_SECRETS` of contract/backups.ts.
  */
-import { join } from "node:path";
-import { tryGit } from "../base/git";
-import { digestWorkingFiles } from "../clients/git/workingFiles";
 import { BACKUP_SECRETS, SITE_REPOSITORY_END, toResticCredentials } from "../contract/backups";
 import { ownCommand } from "../contract/commands";
 import { list } from "../contract/plural";
@@ -18,17 +15,14 @@ import { hasBucketOnlyInTree } from "../site/gitops/backups";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { BucketModel, SiteModel } from "../site/model";
 import type { Cluster } from "./cluster";
-import { projectDirectory } from "./project/project";
 import type { ProviderArgs } from "./resources";
 import { resourceClass } from "./sdk/managed";
 import type { ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
+import { registerSiteBackup } from "./siteBackup";
 
 /** What the workers need for the backups of PVCs. */
 class Backups extends resourceClass("Backups")<ResourceArgs<ResourceInputs<"Backups">>> {}
-
-/** The user's Git repository in the bucket. */
-class SiteBackup extends resourceClass("SiteBackup")<ResourceArgs<ResourceInputs<"SiteBackup">>> {}
 
 /** Adds the stack's `ageKey` to the default recipients, so that the passphrase opens a backup. */
 export function withStackRecipients(model: SiteModel): SiteModel {
@@ -141,30 +135,7 @@ export function registerBackups(
     },
   );
   if (isTemporary) return undefined;
-  void findCheckouts(model).then((checkouts) => {
-    if (checkouts === undefined) return;
-    const repository = ofStack + SITE_REPOSITORY_END;
-    const args = { ...access, repository, ...checkouts };
-    new SiteBackup("repository", args, { ...options, dependsOn: backups });
-  });
+  const repository = ofStack + SITE_REPOSITORY_END;
+  registerSiteBackup(model, { ...access, repository }, { ...options, dependsOn: backups });
   return backups;
-}
-
-/** The repositories of the project and of its GitOps tree. Undefined if the project has none. */
-async function findCheckouts({ gitOps }: SiteModel) {
-  const project = projectDirectory();
-  const topOf = (directory: string) => tryGit(directory, "rev-parse", "--show-toplevel");
-  const own = await topOf(project);
-  if (own === undefined) {
-    void pulumi.log.warn(`${project} is in no Git repository, so it gets no backup; run: git init`);
-    return undefined;
-  }
-  const ofTree = gitOps?.tree && (await topOf(gitOps.tree.directory));
-  const checkouts = {
-    directories: [...new Set([own, ofTree ?? own])],
-    settingsFile: join(project, `Pulumi.${pulumi.getStack()}.yaml`),
-  };
-  // The provider then warns of the cause.
-  const files = await digestWorkingFiles(checkouts).catch(() => "unreadable");
-  return { ...checkouts, files };
 }
