@@ -309,7 +309,7 @@ in
       type = types.bool;
       default = false;
       description = ''
-        Whether this worker backs up its PVCs. It reads the bucket and the times from the cluster.
+        Whether this worker backs up its PVCs. The provider gives it the agent and the keys.
       '';
       example = true;
     };

@@ -56,9 +56,8 @@ describe.each(STATES)("%s of %s", (file, _, recording) => {
     const checked = resource.check(inputs, inputs);
     expect(checked.faults).toEqual([]);
     const lacksId = recorded.type.endsWith(":Volume") && outputs["identity"] === undefined;
-    const changes = [...resource.diff(outputs, inputs, checked.inputs, []).keys()];
-    // Each release gives the workers its own agent.
-    expect(changes.filter((key) => key !== "agent")).toEqual(lacksId ? ["identity"] : []);
+    const changes = resource.diff(outputs, inputs, checked.inputs, []);
+    expect([...changes.keys()]).toEqual(lacksId ? ["identity"] : []);
   });
 });
 
