@@ -44,7 +44,7 @@ async function main(): Promise<void> {
   const status = (text: string): void => report("status", text);
   // restic's temporary files are in memory, so that a full disk does not prevent a backup.
   await withPrivateDirectory(async (scratch) => {
-    await performTask(await openWorker(scratch, cancel.signal, status), request, process.stdout);
+    await performTask(openWorker(scratch, cancel.signal, status), request, process.stdout);
   }, AGENT_RUN_DIRECTORY);
 }
 

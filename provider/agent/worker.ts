@@ -38,11 +38,7 @@ export interface Worker {
   status: (text: string) => void;
 }
 
-export async function openWorker(
-  scratch: string,
-  signal: AbortSignal,
-  status: Worker["status"],
-): Promise<Worker> {
+export function openWorker(scratch: string, signal: AbortSignal, status: Worker["status"]): Worker {
   const env = z.object({ KUBECONFIG: z.string(), K0S_DATA: z.string() }).parse(process.env);
   const objects = new KubeRestClient(loginAsKubelet(env.KUBECONFIG), { deadline: 0, signal });
   const file = join(dirname(process.argv[1] ?? ""), "settings.json");

@@ -80,6 +80,8 @@ beforeAll(async () => {
 }, 600_000);
 afterAll(() => void server.close());
 
+const entries = z.record(z.string(), z.string()).default({});
+
 /** The bodies of all objects of these kinds that a user may list, with Secrets decoded. */
 async function readObjects(who: Record<string, string>): Promise<string> {
   const paths = ["/api/v1/secrets", "/api/v1/configmaps", BACKUP_MAPS_API];
@@ -90,7 +92,7 @@ async function readObjects(who: Record<string, string>): Promise<string> {
         .catch(() => []),
     ),
   );
-  const values = lists.flat().flatMap((one) => Object.values(one["data"] ?? {}));
+  const values = lists.flat().flatMap((one) => Object.values(entries.parse(one["data"])));
   expect(values.join()).toContain("pvcSchedule");
   return values.map((value) => `${value} ${Buffer.from(value, "base64").toString()}`).join("\n");
 }
