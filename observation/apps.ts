@@ -39,6 +39,8 @@ import type { ClusterMember } from "../contract/resources/config";
 import { hasOurK8up, observeClaimBackups, observeDailyCheck } from "./claimBackups";
 import type { DailyCheck } from "./claimBackups";
 import type { ReadContext } from "./connections";
+import { observeDiskReports } from "./diskReports";
+import type { MemberDiskReport } from "./diskReports";
 import { findMendedMembers } from "./mendedMembers";
 import { openWorkerDisks } from "./workerDisks";
 import { findStrayDirectories } from "./directories";
@@ -71,6 +73,8 @@ export interface AppsStatus {
   strayDirectories: Reading<VolumeDirectory[]>;
   /** Those of released volumes. Absent if the disks were not searched. */
   releasedDirectories?: VolumeDirectory[];
+  /** Absent if the nodes were not read. `claims` then has the cause. */
+  diskReports?: MemberDiskReport[];
   /** The parts without which the other fields were read. */
   gaps: UnreadPart[];
 }
@@ -124,7 +128,9 @@ export async function readAppsStatus(
     if (!workloads.isRead) return workloads;
     return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
+  let diskReports: MemberDiskReport[] | undefined;
   const readClaims = async (): Promise<ClaimStatus[]> => {
+    diskReports = await observeDiskReports(context);
     const disks = await openWatchedDisks(context, gaps);
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
@@ -176,6 +182,7 @@ export async function readAppsStatus(
     mendedMembers,
     lostVolumes,
     strayDirectories: NOT_NEEDED,
+    ...(diskReports && { diskReports }),
     gaps,
   };
 }

@@ -20,7 +20,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .description(
       "back up the cluster's objects and keys, and the PVCs, which hold the data of apps",
     )
-    .option("--all", "exit with 5 if the PVCs are left out, because the site has no bucket")
+    .option("--all", "exit with 5 if data is left out: a hostPath, or PVCs without a bucket")
     .action(async (flags: { all?: boolean }) => {
       const { backUpEverything } = await import("../../operations/backups/all.js");
       end(await backUpEverything(terminal, await withStack(flags)));

@@ -8,8 +8,13 @@ import { judgedFault } from "./judge";
 import { withoutResticRetry } from "./resticErrors";
 
 const cause = z.string();
-const repository = z.enum(["claims", "cluster"]);
+const repository = z.enum(["claims", "cluster", "site"]);
 export type CheckedRepository = z.infer<typeof repository>;
+const shortage = z.object({
+  mountPoint: z.string(),
+  of: z.enum(["space", "inodes"]),
+  isFull: z.boolean(),
+});
 
 /** The faults of the judge, and those that only the daily check can see. */
 const checkFault = z
@@ -21,10 +26,16 @@ const checkFault = z
     z.object({ kind: z.literal("wiped"), address: z.string() }),
     /** Data cannot be read back. */
     z.object({ kind: z.literal("damaged"), repository, cause }),
+    /** The bucket lacks the user's Git repository. */
+    z.object({ kind: z.literal("site") }),
     z.object({ kind: z.literal("prune"), cause }),
     /** Another cluster sends its own backups to this bucket. */
     z.object({ kind: z.literal("twin"), time: z.string() }),
     z.object({ kind: z.literal("member"), member: z.string(), since: z.string() }),
+    /** A worker's disk is nearly full. Without `shortages`, only its kubelet says so. */
+    z.object({ kind: z.literal("disk"), node: z.string(), shortages: z.array(shortage) }),
+    /** A worker has these hostPaths in memory. */
+    z.object({ kind: z.literal("memory"), node: z.string(), paths: z.array(z.string()) }),
     /** The call of the monitor's URL has failed. */
     z.object({ kind: z.literal("ping"), cause }),
     /** A part of the check has failed. The cause names it. */

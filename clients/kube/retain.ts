@@ -1,8 +1,9 @@
 /** Gives the volumes of claims the reclaim policy Retain. */
+import { FORMER_RECLAIM_LABEL, isToRetain } from "../../contract/retention";
 import { ifNotFound } from "./failure";
 import type { ObjectApi } from "./objectClient";
 import {
-  FORMER_RECLAIM_LABEL,
+  claimLifetime,
   pvcTitle,
   isEphemeralClaim,
   isVolumeReleased,
@@ -15,9 +16,9 @@ import {
 import type { KubePvc, PersistentVolume } from "./volumes";
 
 export interface Coverage {
-  /** The volumes that would be erased with their claim. */
+  /** The volumes that would be erased with their claim, although nobody wants that. */
   uncovered: PersistentVolume[];
-  /** The UIDs of the claims that end with their pod. */
+  /** The UIDs of the claims that end with their pod or job. */
   ephemeral: string[];
 }
 
@@ -48,7 +49,10 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc
     if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
       continue;
     if (isEphemeralClaim(claim)) coverage.ephemeral.push(claim.metadata.uid);
-    else coverage.uncovered.push(volume);
+    const { annotations } = claim.metadata;
+    if (isToRetain(volume.metadata.labels, { ...claimLifetime(claim), annotations })) {
+      coverage.uncovered.push(volume);
+    }
   }
   coverage.ephemeral.sort();
   return coverage;
@@ -57,7 +61,7 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc
 export const pvClaimNames = (volumes: readonly PersistentVolume[]): string[] =>
   volumes.map(({ spec }) => pvcTitle(spec.claimRef)).sort();
 
-/** Retains the volume of each claim that is not ephemeral. Returns what it found before. */
+/** Retains the volumes that are uncovered. Returns what it found before. */
 export async function retainVolumes(objects: ObjectApi): Promise<Coverage> {
   const coverage = await readCoverage(objects);
   for (const volume of coverage.uncovered) await setRetainPolicy(objects, volume);

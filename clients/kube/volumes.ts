@@ -2,14 +2,13 @@
 import { z } from "zod";
 import type { DeletedClaim } from "../../contract/deletedClaims";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
+import { isScratchData } from "../../contract/retention";
+import type { ClaimLifetime } from "../../contract/retention";
 import { ONE_PAGE, parseKubeObject } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { labelRequirement, selects } from "./objects";
 
 export const PV_API = "/api/v1/persistentvolumes";
-
-/** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
-export const FORMER_RECLAIM_LABEL = "pulumi-microvm/former-policy";
 
 const text = z.string().default("");
 const storage = z.object({ storage: text }).prefault({});
@@ -24,6 +23,7 @@ const metadata = z.looseObject({
   ownerReferences: z
     .array(
       z.looseObject({
+        apiVersion: text,
         kind: z.string(),
         uid: z.string().optional(),
         controller: z.boolean().optional(),
@@ -170,9 +170,13 @@ export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
 export const isPvReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
   claimRef.name !== "" && claimRef.uid === "";
 
-/** The claim of a generic ephemeral volume, which ends with its pod. */
-export const isEphemeralClaim = ({ metadata }: KubePvc): boolean =>
-  metadata.ownerReferences.some(({ kind, controller }) => kind === "Pod" && controller === true);
+export const claimLifetime = ({ metadata, spec }: KubePvc): ClaimLifetime => ({
+  className: text.catch("").parse(spec["storageClassName"]),
+  owners: metadata.ownerReferences,
+});
+
+/** Whether the claim ends with its pod or its job, as that of a generic ephemeral volume. */
+export const isEphemeralClaim = (claim: KubePvc): boolean => isScratchData(claimLifetime(claim));
 
 const withClaims = z.object({
   volumes: z

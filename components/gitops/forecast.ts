@@ -41,15 +41,13 @@ interface Push {
 
 /**
  * Makes the forecaster of a tree. Without `push`, Flux reads another Git server. `managesFlux`:
- * Pulumi applies its root. `retainsVolumes`: the site has `cluster.retainVolumes`. `lasting`: the
- * directories that outlive a restart of a worker.
+ * Pulumi applies its root. `retainsVolumes`: the site has `cluster.retainVolumes`.
  */
 export function fluxForecaster(
   reading: FluxTreeReading,
   push: Push | undefined,
   managesFlux: boolean,
   retainsVolumes = false,
-  lasting?: readonly string[],
 ): FluxForecaster {
   return async (parent, caFingerprint, after, onRenames) => {
     const cluster = kubeApiForResource(parent);
@@ -62,7 +60,7 @@ export function fluxForecaster(
     const isAbsent = pulumi.isDryRun() && !(await knownOutput(caFingerprint));
     const isFirstPush = isPushed && (last.seed === undefined || !isKnown);
     const api = isAbsent ? undefined : cluster;
-    const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes, lasting };
+    const delivery = { isPushed, isFirstPush, managesFlux, retainsVolumes };
     // ClusterApi reports an API that does not answer. Without a push, the run can go on.
     const found = await (isIdle
       ? forecastWithoutCommit(reading, api, isPushed).catch(() => undefined)

@@ -12,7 +12,6 @@ import { z } from "zod";
 import { pulumiCommand } from "../../contract/commands";
 import * as pulumi from "../sdk/pulumi";
 import type { GitOpsModel } from "../../site/gitops/model";
-import { lastingDirectories } from "../../gitops/forecast/hostPaths";
 import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
 import { fluxForecaster } from "./forecast";
@@ -65,14 +64,7 @@ export async function readSiteGitOps(
       : read.seeds,
     tree,
     forecaster:
-      read.reading &&
-      fluxForecaster(
-        read.reading,
-        tree,
-        managesFlux,
-        site.cluster?.retainVolumes,
-        lastingDirectories(site.vms),
-      ),
+      read.reading && fluxForecaster(read.reading, tree, managesFlux, site.cluster?.retainVolumes),
     settings: gitOps.settings,
     watched:
       gitOps.flux === undefined && gitOps.tree && read.repository

@@ -2,7 +2,9 @@
  * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
  * it to find the claims that a commit deletes, and those that are still in use. Pure.
  */
-import { dig, isJsonMap, isTrueAt, listAt, textAt } from "../tree/json";
+import { isScratchData } from "../../contract/retention";
+import type { ClaimLifetime } from "../../contract/retention";
+import { dig, isJsonMap, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { kubeKey } from "../tree/objects";
 import { isKind } from "./inventory";
@@ -10,11 +12,16 @@ import type { KubeKind } from "./inventory";
 
 export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
-/** Whether the claim is a generic ephemeral volume, whose data ends with its pod. */
-export const isEphemeralPvc = (claim: JsonMap): boolean =>
-  listAt(claim, "metadata", "ownerReferences").some(
-    (owner) => textAt(owner, "kind") === "Pod" && isTrueAt(owner, "controller"),
-  );
+export const pvcLifetime = (claim: JsonMap): ClaimLifetime => ({
+  className: textAt(claim, "spec", "storageClassName"),
+  owners: listAt(claim, "metadata", "ownerReferences").map((owner) => ({
+    apiVersion: textAt(owner, "apiVersion"),
+    kind: textAt(owner, "kind"),
+  })),
+});
+
+/** Whether the data of the claim ends with its pod or its job. */
+export const isEphemeralPvc = (claim: JsonMap): boolean => isScratchData(pvcLifetime(claim));
 
 /** Whether the object is a StatefulSet that deletes the claims of the pods that it removes. */
 export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>

@@ -37,7 +37,6 @@ import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
 import { forecastPrune, pruneEarly } from "./deletions";
 import { FluxDraft } from "./draft";
 import { verifyEncryptedFiles } from "./encryptedFiles";
-import { hostPathRefusal } from "./hostPaths";
 import { KUSTOMIZATION, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
 import { LiveCluster } from "./live";
 import { reviewOpenRenames } from "./renames/open";
@@ -124,8 +123,7 @@ export async function forecast(
   const refusal =
     emptyStartRefusal(renamed.refusal, delivery) ??
     dataLossRefusal(draft, delivery) ??
-    invalidObjectRefusal(draft, delivery) ??
-    (await hostPathRefusal(draft, candidates, delivery));
+    invalidObjectRefusal(draft, delivery);
   const plan = buildFluxPlan(draft, losses, delivery, mask);
   const changes = plan.kustomizations.flatMap((one) => one.changes).filter(isFluxDeletion);
   const deletions = changes.map(({ object }) => ({ object, identity: "" }));

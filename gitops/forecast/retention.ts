@@ -5,9 +5,10 @@
  * An example: Flux prunes a PersistentVolumeClaim. With Retain, its volume is only released, and
  * can be bound again. If the commit also deletes its CephBlockPool, the data is lost anyway.
  */
-import { textAt } from "../tree/json";
+import { isToRetain } from "../../contract/retention";
+import { mapAt, textAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
-import { isEphemeralPvc } from "./claims";
+import { pvcLifetime } from "./claims";
 import type { FluxDraft, ForecastLoss } from "./draft";
 import { PVC_KIND, PV_KIND, idOf, isKind } from "./inventory";
 import type { Ref } from "./inventory";
@@ -55,7 +56,8 @@ async function retentionOf(
   const stated = draft.wanted.get(idOf(key)) ?? [];
   if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };
   if (policyOf(volume) === "Retain") return { data: "released" };
-  if (isEphemeralPvc(claim)) return { data: "lost" };
+  const facts = { ...pvcLifetime(claim), annotations: mapAt(claim, "metadata", "annotations") };
+  if (!isToRetain(mapAt(volume, "metadata", "labels"), facts)) return { data: "lost" };
   if (delivery.retainsVolumes !== true) return { data: "avoidable" };
   if (!isBound) return { data: "lost" };
   // With another Git server, the merge deletes the claim, and no `up` comes before it.

@@ -62,8 +62,6 @@ export interface GitDelivery {
   managesFlux: boolean;
   /** `up` makes the volumes of all claims outlive them, before it pushes. Default: false. */
   retainsVolumes?: boolean | undefined;
-  /** The directories that outlive a restart of a worker. Default: unknown. */
-  lasting?: readonly string[] | undefined;
 }
 
 export interface TreeVersion {

@@ -10,7 +10,7 @@
  *   programs/node, programs/restic   the same for the backups
  *   programs/postgres        only in a scenario that needs it: lab/pods/postgres.ts
  *   programs/k0s-condition, programs/k0s-backup-timer, programs/k0s-retain-watch,
- *   programs/backup-timer
+ *   programs/backup-timer, programs/host-paths-boot, programs/k0s-disk-watch
  * The programs may be built after the hosts. Until then, their links are broken.
  */
 import * as fs from "node:fs";
@@ -42,7 +42,14 @@ export function ensureGuestPrograms(host: LabHost, edition: Edition): void {
   for (const name of OPTIONAL.filter(hasGuestProgram)) {
     link(programs, name, fs.readlinkSync(join(added, name)));
   }
-  for (const name of ["k0s-condition", "k0s-backup-timer", "k0s-retain-watch", "backup-timer"]) {
+  for (const name of [
+    "k0s-condition",
+    "k0s-backup-timer",
+    "k0s-retain-watch",
+    "backup-timer",
+    "host-paths-boot",
+    "k0s-disk-watch",
+  ]) {
     fs.writeFileSync(join(programs, name), assembleScript(name));
   }
 }

@@ -148,7 +148,10 @@ let
   );
 in
 {
-  imports = [ ./mirrors.nix ];
+  imports = [
+    ./host-paths.nix
+    ./mirrors.nix
+  ];
 
   options.k0s-node = {
     enable = mkEnableOption "k0s on this machine";

@@ -1,8 +1,10 @@
 /** `pulumi-microvm backup`: backs up the cluster and the PVCs, side by side. */
 import { within } from "../../base/wait";
 import { needsNoBackup } from "../../clients/backups/installation";
+import { listDiskReports, nameUnsavedPaths } from "../../clients/kube/diskReport";
 import { listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
+import { DOCS } from "../../contract/manual";
 import { shortList } from "../../contract/plural";
 import type { Context } from "../../provider/lifecycle/resource";
 import { noClusterError, withStackCluster } from "../stack/cluster";
@@ -17,7 +19,7 @@ import { backUpClusterAndReport } from "./cluster/backup";
 
 const MAX_NAMES = 5;
 
-/** `all`: exits with 5 if the site has PVCs, but no bucket for them. */
+/** `all`: exits with 5 if it leaves out a hostPath, or PVCs for which the site has no bucket. */
 export function backUpEverything(
   terminal: Terminal,
   flags: StackFlags & { all?: boolean },
@@ -48,7 +50,9 @@ export function backUpEverything(
       return leavesOut && flags.all && code === EXIT.done ? EXIT.findings : code;
     });
     const [code] = await Promise.all([ofClaims.catch(noteFailure), begun]);
-    return code;
+    if (code === EXIT.failed) return code;
+    const leavesOut = await reportLeftOutHostPaths(terminal, context);
+    return leavesOut && flags.all ? EXIT.findings : code;
   });
 }
 
@@ -61,6 +65,17 @@ async function reportLeftOutClaims(terminal: Terminal, context: Context): Promis
   terminal.note(
     `The site has no bucket, so this has not backed up ${shortList(MAX_NAMES, leftOut)}.\n` +
       `  To change that: ${ownCommand("backup setup")}`,
+  );
+  return true;
+}
+
+/** Returns whether pods have data in a hostPath. */
+async function reportLeftOutHostPaths(terminal: Terminal, context: Context): Promise<boolean> {
+  const names = nameUnsavedPaths(await listDiskReports(context.pool.cluster().objects(context)));
+  if (names === undefined) return false;
+  terminal.note(
+    `Only PVCs get backups, so this has not backed up ${names}.\n` +
+      `  To change that: ${DOCS}/apps.md#a-directory-of-the-worker`,
   );
   return true;
 }

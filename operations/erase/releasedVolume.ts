@@ -9,7 +9,6 @@ import type { Limits } from "../../base/wait";
 import { isConflict, isNotFound } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import {
-  FORMER_RECLAIM_LABEL,
   pvcTitle,
   getPvc,
   getPersistentVolume,
@@ -20,6 +19,7 @@ import {
   patchObject,
   pvApiPath,
 } from "../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL } from "../../contract/retention";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { listOwedData } from "../../clients/owed/records";
 import { ownCommand } from "../../contract/commands";

@@ -1,4 +1,5 @@
 /** Observes a site and its backups, and lets the planners decide. Changes nothing. */
+import { listDiskReports } from "../../clients/kube/diskReport";
 import { listPersistentVolumes } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { listOwedData } from "../../clients/owed/records";
@@ -26,6 +27,7 @@ import { silentTerminal } from "../terminal/terminal";
 import type { ClaimFacts, PlannedClaim } from "./claimFacts";
 import { planClaimsForRecovery } from "./claimPlan";
 import { hasLostCeph, isCephStillLost } from "./cluster/ceph";
+import { describeLostHostPaths } from "./hostPaths";
 import {
   findSiteLosses,
   listAbandonedControllers,
@@ -112,7 +114,13 @@ export async function planRecovery(
   refuseUnreadWorkers(survey, facts, claims);
   const isCephLost =
     isCephStillLost(record, known.all) || (await hasLostCeph(context, model, lostVms));
-  const remarks = [...new Set(search.remarks)];
+  const reports = live
+    ? await listDiskReports(context.pool.cluster().objects(context))
+    : backup?.verified.diskReports;
+  const remarks = [
+    ...new Set(search.remarks),
+    ...describeLostHostPaths(context.pool.config.cluster, lostVms, reports),
+  ];
   return { survey, losses, backup, facts, claims, isCephLost, record, remarks };
 }
 

@@ -3,7 +3,6 @@ import { ProviderError } from "../../base/errors";
 import { withKubeErrors } from "../../clients/kube/failure";
 import type { KubeRequestSender, ObjectApi } from "../../clients/kube/objectClient";
 import {
-  FORMER_RECLAIM_LABEL,
   allowsNode,
   pvcTitle,
   isVolumeReleased,
@@ -12,6 +11,7 @@ import {
   listVolumeClaims,
   listPersistentVolumes,
 } from "../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL } from "../../contract/retention";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { PV_REATTACHING, REPLACED_BY } from "../../contract/claimBackups";
 import { ownCommand } from "../../contract/commands";

@@ -9,7 +9,8 @@ import { purgeReleasedVolume } from "../../operations/erase/purge";
 import { exitCodeForError } from "../../operations/terminal/errors";
 import type { Terminal } from "../../operations/terminal/terminal";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
-import { FORMER_RECLAIM_LABEL, PV_API, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
+import { PV_API, pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL } from "../../contract/retention";
 import { getPvc, getPersistentVolume } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { divideClaimHistory } from "../../clients/backups/history";
@@ -160,7 +161,7 @@ describe("up", () => {
     expect(cluster.requests).toEqual([`GET ${PV_API}`]);
   });
 
-  test("a controller retains each volume from its creation, but no ephemeral one", async () => {
+  test("a controller retains each new volume, and spares what up spares", async () => {
     const early = await made(inShop("early"), "a");
     const stop = startRetainWatch(storage.env);
     try {
@@ -171,11 +172,22 @@ describe("up", () => {
       const annotations = { [RESTORING_CLAIM]: "shop/data" };
       await storage.apply(helmMerge(claimOf(inShop("interim")), { metadata: { annotations } }));
       const restoring = await storage.volumeOf(inShop("interim"));
+      const setBack = await made(inShop("set-back"), "c");
+      await soon("the volume is retained", async () => (await policyOf(setBack)) === "Retain");
+      const back = { spec: { persistentVolumeReclaimPolicy: "Delete" } };
+      await storage.objects.patch(`${PV_API}/${setBack}`, back);
+      // The garbage collector leaves an owner of an unknown kind alone.
+      const run = { apiVersion: "tekton.dev/v1", kind: "PipelineRun", name: "ci", uid: "1" };
+      await storage.apply(
+        helmMerge(claimOf(inShop("ci")), { metadata: { ownerReferences: [run] } }),
+      );
+      const ofJob = await storage.volumeOf(inShop("ci"));
       // The events come in order, so the others are decided when this one is.
       const young = await made(inShop("young"), "b");
       await soon("the volume is retained", async () => (await policyOf(young)) === "Retain");
-      const policies = await Promise.all([early, scratch, restoring].map(policyOf));
-      expect(policies).toEqual(["Retain", "Delete", "Delete"]);
+      const policies = await Promise.all([early, scratch, restoring, setBack, ofJob].map(policyOf));
+      expect(policies).toEqual(["Retain", "Delete", "Delete", "Delete", "Delete"]);
+      await operator.expectEmptyPreview(SITE);
 
       await storage.deleteClaim(inShop("young"));
       expect(storage.fileIn(young)).toBe("b");

@@ -180,7 +180,10 @@ describe("in a guest", () => {
       box.write("k0s/nodes", "kw1\t{}\nkw2\t{}\nby-hand\t\n");
       box.write("k0s/configmaps", "worker-config-default-1.36\n");
       box.write("k0s/pv", "data Delete\nkept Retain\nscratch Delete\n");
-      box.write("k0s/pvc", "data StatefulSet\nkept \nscratch Pod\n Pod\n");
+      box.write(
+        "k0s/pvc",
+        "data class=a apps/v1/StatefulSet\nkept class=\nscratch class=a v1/Pod\n class=a v1/Pod\n",
+      );
     };
     /** The volumes that kube-controller-manager could have released for erasure. */
     const erasable = (): string[] => [

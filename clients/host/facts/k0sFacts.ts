@@ -4,6 +4,8 @@ import { z } from "zod";
 import { asRead } from "../../../base/reading";
 import type { Reading } from "../../../base/reading";
 import { unlessThrown } from "../../../contract/errors";
+import { judgeFreeShares } from "../../../contract/diskRoom";
+import type { DiskShortage } from "../../../contract/diskRoom";
 import { fromJson } from "../../../contract/json";
 
 export interface K0sFacts {
@@ -66,16 +68,6 @@ export interface CertificateValidity {
   begins?: Date | undefined;
   expires: Date;
 }
-
-export interface DiskShortage {
-  mountPoint: string;
-  of: "space" | "inodes";
-  isFull: boolean;
-}
-
-/** The free share of a file system. Below NEARLY_FULL, a kubelet begins to evict pods. */
-const NEARLY_FULL = 0.15;
-const FULL = 0.01;
 
 /**
  * A peer URL has an IP address, because etcd binds to it. Messages put it into commands for the
@@ -155,16 +147,15 @@ function parseAlarms(
   return { isRead: false, part: ETCD_ALARMS, reason };
 }
 
-/** A file system without a limit of inodes has no share. */
 function shortagesOf(lines: readonly (readonly string[])[]): DiskShortage[] {
   const disks = new Map(lines.map((line) => [line[5] ?? "", line.slice(1).map(Number)]));
-  return [...disks].flatMap(([mountPoint, [used, left, inodesUsed, inodesLeft]]) => {
-    const check = (of: DiskShortage["of"], taken = NaN, free = NaN): DiskShortage[] => {
-      const share = free / (taken + free);
-      return share < NEARLY_FULL ? [{ mountPoint, of, isFull: share < FULL }] : [];
-    };
-    return [...check("space", used, left), ...check("inodes", inodesUsed, inodesLeft)];
-  });
+  const share = (taken = NaN, free = NaN): number => free / (taken + free);
+  return [...disks].flatMap(([mountPoint, [used, left, inodesUsed, inodesLeft]]) =>
+    judgeFreeShares(mountPoint, {
+      space: share(used, left),
+      inodes: share(inodesUsed, inodesLeft),
+    }),
+  );
 }
 
 /** Parses the members in the answer of etcd's peer port. It does not contain their names. */

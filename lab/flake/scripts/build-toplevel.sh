@@ -100,6 +100,13 @@ if [ -n "${k0sPackage:-}" ]; then
   if [ -n "$k0sBackupUnit$pvcBackupUnit" ]; then
     ln -s "$programs/restic/restic" "$out/sw/bin/"
   fi
+  if [[ $k0sUnit == *"/k0s worker "* || $k0sUnit == *--enable-worker* ]]; then
+    units=$out/etc/systemd/system
+    cp "$scripts"/k0s/k0s-{host-paths,disk-watch}.service "$units"
+    mkdir -p "$units/k0s.service.wants"
+    ln -s ../k0s-{host-paths,disk-watch}.service "$units/multi-user.target.wants"
+    ln -s ../k0s-disk-watch.service "$units/k0s.service.wants"
+  fi
   printf '%s\n' "$k0sUnit" >"$out/etc/systemd/system/k0s.service"
   ln -s ../k0s.service "$out/etc/systemd/system/multi-user.target.wants/k0s.service"
 fi

@@ -11,6 +11,8 @@ import { parse, parseDocument } from "yaml";
 import { z } from "zod";
 import { UnconfirmedLoss, asError } from "../../../base/errors";
 import { startProgram } from "../../../base/process";
+import { parseDiskReportList } from "../../../clients/kube/diskReport";
+import type { DiskReport } from "../../../clients/kube/diskReport";
 import { parsePersistentVolumeList } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { parseOwedDataList } from "../../../clients/owed/records";
@@ -29,6 +31,8 @@ const CONFIGURATION = "k0s.yaml";
 const VOLUMES = "pki/pulumi-microvm-volumes.json";
 /** Likewise, the records of the PVCs that were owed data. */
 const OWED = "pki/pulumi-microvm-owed.json";
+/** Likewise, the Nodes. */
+const NODES = "pki/pulumi-microvm-nodes.json";
 const MAX_VOLUMES_BYTES = 64 * 1024 * 1024;
 /**
  * The key pairs that a backup must contain. Without them, a controller would create new ones, and
@@ -222,6 +226,8 @@ export interface VerifiedBackup extends BackupOrigin {
   volumes?: PersistentVolume[] | undefined;
   /** Absent in a backup of a release up to 0.18.0. */
   owed?: OwedData[] | undefined;
+  /** Likewise. */
+  diskReports?: DiskReport[] | undefined;
 }
 
 /** Reads the whole backup. Fails if a cluster cannot be restored from it. */
@@ -247,7 +253,7 @@ async function read(sealed: Sealed): Promise<Contents & Pick<VerifiedBackup, "sh
   const sha256 = await eachEntry(sealed, async (header, content) => {
     const { name, size, mtime } = header;
     if (WANTED.has(name)) contents.texts.set(name, await smallText(header, content));
-    if ([VOLUMES, OWED].includes(name) && size <= MAX_VOLUMES_BYTES) {
+    if ([VOLUMES, OWED, NODES].includes(name) && size <= MAX_VOLUMES_BYTES) {
       contents.texts.set(name, (await buffer(content)).toString("utf8"));
     }
     if (isSnapshot(name)) {
@@ -296,5 +302,6 @@ function checked(contents: Contents & Pick<VerifiedBackup, "sha256">): VerifiedB
     sha256,
     volumes: unlessThrown(() => parsePersistentVolumeList(textOf(VOLUMES))),
     owed: unlessThrown(() => parseOwedDataList(textOf(OWED))),
+    diskReports: unlessThrown(() => parseDiskReportList(textOf(NODES))),
   };
 }

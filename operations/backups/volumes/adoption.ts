@@ -11,7 +11,6 @@ import type { KubeRestClient, ObjectApi } from "../../../clients/kube/objectClie
 import {
   isVolumeBound,
   isProvisionedName,
-  FORMER_RECLAIM_LABEL,
   PV_API,
   getPersistentVolume,
   getPvc,
@@ -21,6 +20,7 @@ import {
   pvApiPath,
   pvcTitle,
 } from "../../../clients/kube/volumes";
+import { FORMER_RECLAIM_LABEL } from "../../../contract/retention";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { getOwedData, updateOwedData } from "../../../clients/owed/records";
 import type { OwedRecord, OwedWork } from "../../../clients/owed/records";

@@ -6,12 +6,14 @@ import { adviseOnBucket } from "../../../clients/backups/resticErrors";
 import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../../contract/backups";
 import { CLAIM_BACKUPS_PAGE } from "../../../contract/claimBackups";
 import { ownCommand } from "../../../contract/commands";
+import { describeDiskShortage } from "../../../contract/diskRoom";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { plural, shortList } from "../../../contract/plural";
 import { claimsSubcommand } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault } from "./finding";
 import type { StackFinding } from "./finding";
+import { explainPathsInMemory } from "./hostPaths";
 import { explainSecondWriter, explainTwoLines } from "./twoLines";
 
 export const BACKUP_CHECK = "check of the backups";
@@ -170,6 +172,17 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         `Start it, or remove it from the cluster. For its host, see: ${ownCommand("status")}`,
         AGAIN,
       );
+    case "disk":
+      return asFault(
+        "disk",
+        `disk of ${fault.node}`,
+        `The daily check warns of ${fault.node}: ` +
+          (fault.shortages.map(describeDiskShortage).join("; ") || "its node has DiskPressure"),
+        `Make room: ${DOCS}/recovery.md#a-full-disk`,
+        AGAIN,
+      );
+    case "memory":
+      return explainPathsInMemory(fault.node, fault.paths);
     case "store":
       return asFault(
         "backup",
@@ -192,6 +205,14 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         BUCKET,
         `A backup is damaged, or cannot be read back: ${fault.cause}`,
         REPAIR,
+        AGAIN,
+      );
+    case "site":
+      return asFault(
+        "backup",
+        "backup of the repository",
+        "The bucket has no backup of your Git repository, which opens the others after a fire.",
+        `To make one, or see the cause: ${ownCommand("up")}`,
         AGAIN,
       );
     case "prune":

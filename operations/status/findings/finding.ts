@@ -17,7 +17,7 @@ export type FindingTopic =
   | "health" // of the cluster, its add-ons and Flux
   | "disk"
   | "backup"
-  | "unsaved" // PVCs that have neither a backup nor an exclusion
+  | "unsaved" // PVCs and hostPaths that have neither a backup nor an exclusion
   | "data"
   | "read" // something was not checked
   | "service"

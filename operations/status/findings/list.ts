@@ -12,6 +12,7 @@ import { findDailyCheckFaults } from "./dailyCheck";
 import { findFullHostDisks } from "./disks";
 import { FINDING_SEVERITIES } from "./finding";
 import type { StackFinding } from "./finding";
+import { findHostPathsInMemory, findUnsavedHostPaths } from "./hostPaths";
 import { findHostTroubles } from "./hosts";
 import { findAbandonedDisks, findLeftovers, findStrayData } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
@@ -41,9 +42,11 @@ const FINDERS: readonly Finder[] = [
   findFailedReads,
   findDeletedClaims,
   findClaimDataFaults,
+  findHostPathsInMemory,
   findClaimBackupFaults,
   findFormerBackups,
   findUnsavedClaims,
+  findUnsavedHostPaths,
   findClusterBackupFaults,
   findDailyCheckFaults,
   findUnreachableServices,

@@ -3,7 +3,8 @@
  * 1. Does the cluster, and each PVC that should have one, have a fresh and complete backup?
  * 2. Is today's share of the data intact? The share advances only then, so damage stays reported.
  * 3. Does a second cluster write to the same repositories?
- * It also asks the cluster whether a member is down, because a dead host may miss no backup.
+ * It also asks the cluster whether a member is down, because a dead host may miss no backup, and
+ * whether a worker's disk fills up.
  * It calls the owner's URL only if it has found no fault, and records the result for `status`.
  *
  * A read that fails ends its part of the check. That is a fault which names the part, and the other
@@ -32,6 +33,7 @@ import {
   chooseClaimSnapshotsToForget,
   chooseClusterSnapshotsToForget,
 } from "../../../clients/backups/retention";
+import { ONE_PAGE } from "../../../clients/kube/objectClient";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
 import {
   listPersistentVolumes,
@@ -40,10 +42,11 @@ import {
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import { listOwedData } from "../../../clients/owed/records";
-import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
+import { CLUSTER_REPOSITORY_END, SITE_REPOSITORY_END } from "../../../contract/backups";
 import type { BackupRetention } from "../../../contract/backups";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../../contract/vmMarks";
 import { isClaimsDamage } from "./damage";
+import { findDiskFaults } from "./disks";
 import { findMissedMembers } from "./members";
 import { callMonitor } from "./monitor";
 import { findDamage, pruneRepository } from "./repository";
@@ -76,9 +79,8 @@ interface Check extends DailyCheckInput {
 const PARTS: Record<string, (check: Check) => Promise<void>> = {
   "the cluster's backups": checkClusterBackups,
   "the PVCs' backups": checkClaimBackups,
-  "the members": async ({ objects, settings, result }) => {
-    result.faults.push(...(await findMissedMembers(objects, settings.stoppedMembers, Date.now())));
-  },
+  "the site's backups": checkSiteBackups,
+  "the members": checkMembers,
   "your URL": async ({ pingUrl, result }) => {
     if (pingUrl && result.faults.length === 0) Object.assign(result, await callMonitor(pingUrl));
   },
@@ -136,7 +138,8 @@ async function checkClaimBackups(check: Check): Promise<void> {
   );
   const isIntact = await readBack(check, "claims", restic, shareWords(check));
   check.hasReadClaims = true;
-  if (!isIntact) return;
+  // The other cluster may be the real one, and its backups are not for this one to thin out.
+  if (!isIntact || faults.some(({ kind }) => kind === "writer")) return;
   const bound = new Set(claims.map(({ spec }) => spec.volumeName));
   await pruneIfDue(check, "claims", restic, (all, retention) =>
     chooseClaimSnapshotsToForget(all, bound, retention, Date.now()),
@@ -173,6 +176,21 @@ async function checkClusterBackups(check: Check): Promise<void> {
   );
 }
 
+/** No member can open this repository, so `up` reads it back. A temporary cluster has none. */
+async function checkSiteBackups({ objects, restic, result }: Check): Promise<void> {
+  if (!(restic.repository + CLUSTER_REPOSITORY_END in (await readRepositoryIds(objects)))) return;
+  const found = await restic.beside(SITE_REPOSITORY_END).probe();
+  if (found.state === "missing") result.faults.push({ kind: "site" });
+  if (found.state === "rejected" || found.state === "unreachable") addBucketFault(result, found);
+}
+
+async function checkMembers({ objects, settings, result }: Check): Promise<void> {
+  const nodes = await objects.listRequired("/api/v1/nodes", ONE_PAGE);
+  const now = Date.now();
+  result.faults.push(...findDiskFaults(nodes, now));
+  result.faults.push(...(await findMissedMembers(objects, nodes, settings.stoppedMembers, now)));
+}
+
 /** The identity is the host name of a cluster's snapshots: UID, or UID.SECONDS after a restore. */
 async function readClusterIdentity(objects: KubeRestClient) {
   const namespace = await objects.get("/api/v1/namespaces/kube-system");
@@ -187,16 +205,17 @@ async function readClusterIdentity(objects: KubeRestClient) {
 
 /** False after a fault. If a wiped repository is created again, only its ID shows that. */
 async function openRepository(check: Check, restic: Restic): Promise<boolean> {
-  const { faults } = check.result;
   const recorded = (await readRepositoryIds(check.objects))[restic.repository];
   const found = await restic.probe();
   if (found.state === "open" && found.id === (recorded ?? found.id)) return true;
-  if (!("cause" in found)) faults.push({ kind: "wiped", address: restic.repository });
-  // All repositories are in one bucket.
-  else if (!faults.some(({ kind }) => kind === "store")) {
-    faults.push({ kind: "store", cause: found.cause });
-  }
+  if ("cause" in found) addBucketFault(check.result, found);
+  else check.result.faults.push({ kind: "wiped", address: restic.repository });
   return false;
+}
+
+/** All repositories are in one bucket, so one fault is enough. */
+function addBucketFault({ faults }: BackupCheckResult, { cause }: { cause: string }): void {
+  if (!faults.some(({ kind }) => kind === "store")) faults.push({ kind: "store", cause });
 }
 
 const shareWords = ({ result, settings }: Check): string[] => [

@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { BackupCheckFault } from "../../../clients/backups/check";
 import { ETCD_MEMBER_API } from "../../../clients/kube/lists";
 import { ONE_PAGE, statusConditions } from "../../../clients/kube/objectClient";
-import type { KubeRestClient } from "../../../clients/kube/objectClient";
+import type { KubeObject, KubeRestClient } from "../../../clients/kube/objectClient";
 
 /** How long a member may be down, as for a restart of its host. */
 const RESTART_MS = 15 * 60_000;
@@ -18,9 +18,13 @@ const condition = z.object({
 const nodeStatus = z.object({ conditions: z.array(condition).default([]) }).prefault({});
 const leaseSpec = z.object({ renewTime: z.string().nullish() }).prefault({});
 
+export const readyCondition = ({ status }: KubeObject): z.infer<typeof condition> | undefined =>
+  nodeStatus.parse(status).conditions.find(({ type }) => type === "Ready");
+
 /** `stopped`: the host names of those that may be down on purpose. */
 export async function findMissedMembers(
   objects: KubeRestClient,
+  nodes: readonly KubeObject[],
   stopped: readonly string[],
   now: number,
 ): Promise<BackupCheckFault[]> {
@@ -28,8 +32,9 @@ export async function findMissedMembers(
   const isMissed = (name: string, since: string): boolean =>
     now - Date.parse(since) > RESTART_MS && !stopped.some((one) => one.toLowerCase() === name);
 
-  for (const { metadata, status } of await objects.listRequired("/api/v1/nodes", ONE_PAGE)) {
-    const ready = nodeStatus.parse(status).conditions.find(({ type }) => type === "Ready");
+  for (const node of nodes) {
+    const { metadata } = node;
+    const ready = readyCondition(node);
     const since = ready?.status === "True" ? undefined : ready?.lastTransitionTime;
     if (since && isMissed(metadata.name, since)) down.set(metadata.name, since);
   }

@@ -17,7 +17,8 @@ import type { Context } from "../../lifecycle/resource";
 import { CORDON_ANNOTATION } from "../../rollout/drain";
 import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
-import { FORMER_RECLAIM_LABEL } from "../../../clients/kube/volumes";
+import { nameUnsavedPaths, parseDiskReport } from "../../../clients/kube/diskReport";
+import { FORMER_RECLAIM_LABEL } from "../../../contract/retention";
 import { DOCS } from "../../../contract/manual";
 import type { TargetNode } from "../../../clients/kube/podPlacement";
 import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
@@ -129,6 +130,9 @@ async function checkData({ context, call, observed, nodes }: Leaves): Promise<vo
     };
     const describe = pool.closed(leaver.host) === "forgotten" ? describeLoss : describeLeave;
     for (const text of describe(leaver, data)) log.warning(urn, text);
+    const paths = nameUnsavedPaths([parseDiskReport(leaver.node)]);
+    if (paths === undefined) continue;
+    log.warning(urn, `${leaver.name} leaves, and its pods lose data without a backup: ${paths}`);
   }
 }
 

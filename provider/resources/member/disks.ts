@@ -1,18 +1,14 @@
 /** Describes the disks of a member that are full, or nearly full. Pure. */
-import type { K0sFacts, DiskShortage } from "../../../clients/host/facts/k0sFacts";
+import type { K0sFacts } from "../../../clients/host/facts/k0sFacts";
 import { ownCommand } from "../../../contract/commands";
+import { describeDiskShortage } from "../../../contract/diskRoom";
 import { DOCS } from "../../../contract/manual";
 
 const DISK_GUIDE = `${DOCS}/recovery.md#a-full-disk`;
 
-function inWords({ mountPoint, of, isFull }: DiskShortage): string {
-  if (isFull) return `its disk ${mountPoint} is full: no ${of} left`;
-  return `its disk ${mountPoint} is nearly full: it runs out of ${of}`;
-}
-
 /** Names the disks of a member that are full or nearly full. Empty if all have room. */
 export const describeFullDisks = (k0s: K0sFacts | undefined): string =>
-  (k0s?.shortages ?? []).map(inWords).join("; ");
+  (k0s?.shortages ?? []).map(describeDiskShortage).join("; ");
 
 export const hasFullDisk = (k0s: K0sFacts | undefined): boolean =>
   k0s?.shortages?.some(({ isFull }) => isFull) === true;

@@ -1,4 +1,4 @@
-# needs: k0s
+# needs: kubelet-login
 # Finds the agent of the backups on a member. The provider has put it into the /etc share, with its
 # settings and keys: provider/resources/backups/files.ts. provider/agent has its source.
 
@@ -8,12 +8,7 @@ BACKUP_PROXY=/etc/k0s/backup-proxy
 # find_agent: sets `agent` to its file, and exports the login of the kubelet for it. Returns false
 # if the worker has no agent.
 find_agent() {
-  # With a node-local load balancer, the server in kubelet.conf may be a dead controller.
-  for KUBECONFIG in /run/k0s/nllb/kubeconfig.yaml /run/k0s/kubelet-direct.conf \
-    "$k0s_data/kubelet.conf"; do
-    if [ -e "$KUBECONFIG" ]; then break; fi
-  done
-  export KUBECONFIG
+  use_kubelet_login
   mkdir -p "$RUN"
   agent=$BACKUP_AGENT/agent.js
   [ -e "$agent" ]

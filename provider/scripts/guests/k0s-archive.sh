@@ -13,6 +13,8 @@ K0S_TEMPORARY=$RUN/archiving
 K0S_VOLUMES=pki/pulumi-microvm-volumes.json
 # Likewise, the records of the PVCs that wait for their data: clients/owed/records.ts.
 K0S_OWED=pki/pulumi-microvm-owed.json
+# Likewise, the Nodes, which name the hostPaths with data: clients/kube/diskReport.ts.
+K0S_NODES=pki/pulumi-microvm-nodes.json
 
 # archive_k0s KEYS: makes the backup. KEYS is a file with one recipient per line. Sets
 # `archive_name`. If it fails, it sets `archive_fault` and returns false.
@@ -25,6 +27,7 @@ archive_k0s() {
   run_k0s 60 kubectl get validatingadmissionpolicybindings --selector=pulumi-microvm/owed-data \
     --output=json 2>/dev/null >"$k0s_data/$K0S_OWED" || true
   run_k0s 60 kubectl get pv --output=json 2>/dev/null >"$k0s_data/$K0S_VOLUMES" || true
+  run_k0s 60 kubectl get nodes --output=json 2>/dev/null >"$k0s_data/$K0S_NODES" || true
   # Both programs must report success, because a failure cannot be recorded on a broken disk.
   if {
     TMPDIR=$K0S_TEMPORARY "$k0s" backup --data-dir="$k0s_data" --save-path=- \
@@ -47,5 +50,5 @@ archive_k0s() {
 # Also removes the files of a crashed run.
 forget_archiving() {
   rm -rf "$K0S_TEMPORARY" "$k0s_own/archiving" "$K0S_BACKUPS/.part" "${k0s_data:?}/$K0S_VOLUMES" \
-    "${k0s_data:?}/$K0S_OWED"
+    "${k0s_data:?}/$K0S_OWED" "${k0s_data:?}/$K0S_NODES"
 }

@@ -1,4 +1,4 @@
-# needs: facts k0s
+# needs: facts k0s k0s-disks
 # Prints the facts about k0s, as a part of the guest's probe. Parsed by
 # clients/host/facts/k0sFacts.ts.
 # Prints nothing if the guest has no unit k0s. Leaves out what does not exist or does not answer in
@@ -92,10 +92,9 @@ probe_k0s_process() {
   fi
 }
 
-# The file systems that k0s writes to: used and available KiB, the same for inodes, the mount point.
+# Used and available KiB, the same for inodes, the mount point.
 probe_k0s_disks() {
-  timeout -s KILL 3 df -k --output=used,avail,iused,iavail,target "$k0s_data" "$k0s_data/etcd" \
-    "$k0s_data/containerd" "$k0s_data/kubelet" 2>/dev/null |
+  measure_disks used,avail,iused,iavail |
     while read -r kib_used kib_left inodes_used inodes_left mount_point; do
       fact k0s disk "$kib_used" "$kib_left" "$inodes_used" "$inodes_left" "$mount_point"
     done

@@ -23,17 +23,27 @@ END
     --token-file="$k0s_token" --enable-worker=false --disable-components=kube-controller-manager
 }
 
-# list_with KIND PATH OTHER_PATH: prints two fields of each object.
+# list_with KIND FIELDS: prints a line for each object.
 list_with() {
   run_k0s 60 kubectl get "$1" --all-namespaces \
-    --output='jsonpath={range .items[*]}{'"$2"'}{" "}{'"$3"'}{"\n"}{end}'
+    --output='jsonpath={range .items[*]}'"$2"'{"\n"}{end}'
 }
 
-# Succeeds if no volume is left to retain. A generic ephemeral volume must end with its pod.
+# Reads lines of a volume and the arguments of is_scratch, and prints the volumes of scratch data.
+select_scratch() (
+  set -f
+  while read -r volume fields; do
+    # shellcheck disable=SC2086 # words
+    if is_scratch $fields; then echo "$volume"; fi
+  done
+)
+
+# Succeeds if no volume is left to retain. It spares only scratch data, because the backup does not
+# tell what has become of the other volumes since.
 retain_volumes() {
-  volumes=$(list_with pv .metadata.name .spec.persistentVolumeReclaimPolicy) || return 1
-  claims=$(list_with pvc .spec.volumeName '.metadata.ownerReferences[*].kind') || return 1
-  ephemeral=$(printf '%s\n' "$claims" | sed -n 's/ Pod$//p')
+  volumes=$(list_with pv '{.metadata.name} {.spec.persistentVolumeReclaimPolicy}') || return 1
+  claims=$(list_with pvc "{.spec.volumeName} $SCRATCH_FIELDS") || return 1
+  ephemeral=$(printf '%s\n' "$claims" | select_scratch)
   volumes=$(printf '%s\n' "$volumes" | sed -n 's/ Delete$//p' | grep -vxF "$ephemeral") || return 0
   # Names have no blanks and no patterns.
   # shellcheck disable=SC2086

@@ -22,8 +22,8 @@ search() {
   [ -d "$1" ] || return 0
   for _ in 1 2; do
     find -H "$1" -xdev -maxdepth "$2" -ignore_readdir_race -type d \
-      \( -name kubelet -o -name containerd -o -path /nix -o -name "$NAME" \) -prune \
-      -name "$NAME" -print && return
+      \( -name kubelet -o -name containerd -o -path /nix -o -path /var/lib/host-paths \
+      -o -name "$NAME" \) -prune -name "$NAME" -print && return
   done
 }
 

@@ -225,6 +225,26 @@ describe("k0s-node", () => {
     });
   });
 
+  test("a worker mounts its hostPaths before k0s, and watches its pods while k0s runs", () => {
+    const units = (role: string): unknown =>
+      evaluate(`with (t.k0sNode ${node(role, "")}).systemd;
+        [ (services.k0s-host-paths or null) (services.k0s-disk-watch or null) ]`);
+    const boot = `/bin/sh ${storePathOf("host-paths-boot")}`;
+    expect(units("controller")).toEqual([null, null]);
+    expect(units("worker")).toMatchObject([
+      {
+        before: ["k0s.service"],
+        restartIfChanged: false,
+        serviceConfig: { ExecStart: `${boot} start`, ExecStop: `${boot} stop` },
+      },
+      {
+        partOf: ["k0s.service"],
+        wantedBy: ["k0s.service", "multi-user.target"],
+        serviceConfig: { ExecStart: `/bin/sh ${storePathOf("k0s-disk-watch")}` },
+      },
+    ]);
+  });
+
   test("a worker gets the programs and the timer of the PVCs' backups, and keeps its k0s", () => {
     const more = "{ k0s-node.pvcBackups = true; }";
     const found = (role: string): unknown =>

@@ -37,7 +37,12 @@ async function statusWith(lists: Lists, depth: AppsDepth, nodes: Record<string, 
     api.set(path, Array.isArray(items) ? { items } : items);
   }
   const state = {
-    nodes: new Map(Object.entries(nodes).map(([name, isReady]) => [name, { isReady, labels: {} }])),
+    nodes: new Map(
+      Object.entries(nodes).map(([name, isReady]) => [
+        name,
+        { name, isReady, labels: {}, annotations: {} },
+      ]),
+    ),
     etcd: new Map([["kc1", { isJoined: true }]]),
   };
   const closed = () => undefined;

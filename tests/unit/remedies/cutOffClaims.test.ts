@@ -124,7 +124,7 @@ describe("a worker with the only copy of a PVC", () => {
     ["its directory is gone", () => operator.machines.directories.clear()],
     [
       "the PVC ends with its pod",
-      () => (metadataOf("data").ownerReferences = [{ kind: "Pod", controller: true }]),
+      () => (metadataOf("data").ownerReferences = [{ apiVersion: "v1", kind: "Pod" }]),
     ],
     ["recover runs", () => (process.env[LOCK_HOLDER_ENV] = "recover")],
   ])("may leave if %s", async (_, prepare) => {

@@ -11,6 +11,10 @@ const backUpAll: Command = (terminal, flags) => backUpEverything(terminal, { ...
 const FAULTS = {
   "no fault": () => undefined,
   "no bucket": ({ objects }) => objects.remove("configmaps", "backups"),
+  "a hostPath": ({ machines }) => {
+    const annotations = { "pulumi-microvm/disks": "unsaved /srv/photos" };
+    Object.assign(machines.api.nodes.get("kw1") ?? {}, { patched: { metadata: { annotations } } });
+  },
   "a failed upload": (site) => addUpload(site.machines, "the bucket is full"),
   "files that restic cannot read": ({ reads }) =>
     (reads.agentAnswer = [{ claim: "shop/data", result: "incomplete", fault: "unreadable" }]),
@@ -23,6 +27,7 @@ const HARMLESS: Harmless[] = [
 test.each<[keyof typeof FAULTS, string]>([
   ["no fault", "shop/data is backed up."],
   ["no bucket", "has not backed up shop/data"],
+  ["a hostPath", "has not backed up /srv/photos on kw1"],
   ["a failed upload", "the bucket is full"],
   ["files that restic cannot read", "Some files were unreadable"],
 ])("with %s", async (fault, says) => {

@@ -157,7 +157,7 @@ function unusableTargetError(title: string, node: string, obstacle: string): Pro
 function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string {
   const title = pvcTitle(claim.metadata);
   if (isEphemeralClaim(claim)) {
-    throw new ProviderError("input", `${title} ends with its pod`, "Leave it out.");
+    throw new ProviderError("input", `${title} ends with its pod or job`, "Leave it out.");
   }
   const path = spec.local?.path ?? "";
   const isDirectory = spec.volumeMode !== "Block" && isProvisionedName(posix.basename(path));

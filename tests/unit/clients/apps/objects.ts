@@ -7,7 +7,10 @@ export const MEMBERS = {
   kw3: { host: "hv2", address: "192.0.2.33", role: "worker" as const, hostName: "third" },
 };
 export const NODES = new Map(
-  ["kw1", "kw2", "third"].map((name) => [name, { labels: { "kubernetes.io/hostname": name } }]),
+  ["kw1", "kw2", "third"].map((name) => [
+    name,
+    { name, annotations: {}, labels: { "kubernetes.io/hostname": name } },
+  ]),
 );
 
 export const DEPLOYMENTS = "/apis/apps/v1/deployments";

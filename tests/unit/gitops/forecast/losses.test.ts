@@ -302,6 +302,13 @@ describe("the volume of a deleted claim", () => {
     expect(found.plan.advice).toBeUndefined();
   });
 
+  test("is not covered by the key if its owner has set it back to Delete", async () => {
+    const metadata = { labels: { "pulumi-microvm/former-policy": "Delete" } };
+    const cluster = [bound, helmMerge(volumeWith("Delete"), { metadata })];
+    const found = await forecastOf(before, { app: storage }, { cluster, delivery: KEY });
+    expect(found).toMatchObject({ lost: [DATA], released: [] });
+  });
+
   test("does not excuse an accident", async () => {
     const moved = { root: [...root, kustomization("new")], app: storage, new: [claim("data")] };
     const { released, refusal } = await forecastOf(before, moved, retaining);

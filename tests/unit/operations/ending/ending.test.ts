@@ -150,7 +150,7 @@ describe("a PVC", () => {
   });
 
   test("of an ephemeral volume ends with its pod", async () => {
-    site.list(CLAIMS, claimOn("pvc-1", { ownerReferences: [{ kind: "Pod", controller: true }] }));
+    site.list(CLAIMS, claimOn("pvc-1", { ownerReferences: [{ apiVersion: "v1", kind: "Pod" }] }));
     expect((await site.around(() => site.list(CLAIMS))).last).toMatch(/^GREEN/);
   });
 });

@@ -37,7 +37,7 @@ function healthyStack(): ObservedStack {
   const vm = { address: "", vcpu: 1, memoryMiB: 1, diskMiB: 1, running: true, stale: false };
   const member = { ...OK, k0sVersion: "", state: "ready" };
   const local = { size: "1Gi", storage: "local", copy: "no", data: "present" } as const;
-  return {
+  const stack = {
     ...structuredClone(NOTHING_OBSERVED),
     hypervisors: asRead(["hv1", "hv2", "hv3"].map((name) => ({ ...host, name, state: "ok" }))),
     vms: asRead(
@@ -67,6 +67,7 @@ function healthyStack(): ObservedStack {
       },
     }),
   };
+  return { ...stack, apps: { ...stack.apps, diskReports: [] } };
 }
 
 const set = (target: object | undefined, values: object): object =>
@@ -120,6 +121,15 @@ const foundByJudge = (fault: JudgedFault, says: RegExp): Harm => ({
   says,
   needsNone: IN_API,
   add: ({ apps }) => knownValue(apps?.backups)?.faults?.push(fault),
+});
+const NO_INODES = { mountPoint: "/var", of: "inodes", isFull: true } as const;
+const reportOf = (vm: string, more: object) => ({
+  vm,
+  node: vm,
+  shortages: [],
+  inMemory: [],
+  unsaved: [],
+  ...more,
 });
 const FRIDAY = "2027-01-01T00:00:00Z";
 
@@ -182,6 +192,19 @@ const HARMS: Record<string, Harm> = {
   ),
   "wrong keys": foundByCheck({ kind: "store", cause: "Access Denied" }, /Access Denied/),
   "second cluster": foundByCheck({ kind: "twin", time: FRIDAY }, /second cluster sends/),
+  "disk of a foreign node": {
+    says: /warns of pi: its disk \/var is full: no inodes left/,
+    needsNone: IN_API,
+    add: ({ apps }) => {
+      apps?.diskReports?.push(reportOf("pi", { shortages: [NO_INODES] }));
+      foundByCheck({ kind: "disk", node: "pi", shortages: [NO_INODES] }).add({ apps });
+    },
+  },
+  "hostPath in memory": {
+    says: /kw2 has \/srv\/old in memory, so a power cut erases/,
+    needsNone: IN_API,
+    add: ({ apps }) => apps?.diskReports?.push(reportOf("kw2", { inMemory: ["/srv/old"] })),
+  },
   K8up: {
     says: /still has the K8up/,
     severity: "warning",
@@ -309,6 +332,23 @@ test.each([
   const stack = healthyStack();
   HARMS[name]?.add(stack);
   expect(statusOf(stack).text).toMatch(message);
+});
+
+test("the data of a hostPath counts as unsaved", () => {
+  const stack = healthyStack();
+  stack.apps?.diskReports?.push(reportOf("kw2", { unsaved: ["/srv/photos"] }));
+  const { text, isFine } = statusOf(stack);
+  expect(text).toMatch(/Nothing is down. Without a backup: \/srv\/photos on kw2$/);
+  expect(isFine).toBe(true);
+});
+
+test("what the check has found on a worker gives way to a newer report, and stays without", () => {
+  const stack = healthyStack();
+  foundByCheck({ kind: "disk", node: "pi", shortages: [NO_INODES] }).add(stack);
+  foundByCheck({ kind: "memory", node: "kw2", paths: ["/srv/old"] }).add(stack);
+  expect(statusOf(stack).findings).toEqual([]);
+  set(stack.apps, { diskReports: undefined });
+  expect(statusOf(stack).findings).toHaveLength(2);
 });
 
 test("a further harm never improves the verdict, and hides no cause that can be observed", () => {

@@ -7,10 +7,11 @@ import { readCheckResult } from "../../../../clients/backups/check";
 import type { InstalledBackups } from "../../../../clients/backups/installation";
 import type { StoredSnapshot } from "../../../../clients/backups/receipts";
 import { Restic } from "../../../../clients/backups/restic";
+import { DISK_REPORT_ANNOTATION } from "../../../../clients/kube/diskReport";
 import { ETCD_MEMBER_API } from "../../../../clients/kube/lists";
 import { retentionSchema } from "../../../../contract/backups";
 import { callMonitor } from "../../../../provider/agent/check/monitor";
-import { BACKUP_MAPS, hoursAgo, snapshotsOf } from "../../clients/backups/bucket";
+import { BACKUP_MAPS, hoursAgo, snapshotsOf, volumeName } from "../../clients/backups/bucket";
 import { IDENTITY, LEASES, NODES, VOLUME, checkedSite, monitor } from "./checkedSite";
 
 afterEach(() => jest.restoreAllMocks());
@@ -41,7 +42,8 @@ function siteWith(more: Partial<InstalledBackups> = {}) {
     restic.calls.push(call);
     const output = words[0] === "cat" ? { id: ids[this.repository] } : snapshots[this.repository];
     const finished = {
-      code: 0,
+      // The workers' password does not open it.
+      code: this.repository === "pvcs.site" ? 12 : 0,
       stdout: JSON.stringify(output),
       stderr: "",
       ...restic.answer(call),
@@ -65,6 +67,19 @@ const nodeDownFor = (hours: number) => ({
     conditions: [{ type: "Ready", status: "Unknown", lastTransitionTime: hoursAgo(hours) }],
   },
 });
+
+const readyNode = (annotations: object, ...more: object[]) => ({
+  metadata: { name: "kw2", annotations },
+  status: {
+    conditions: [{ type: "Ready", status: "True", lastTransitionTime: hoursAgo(99) }, ...more],
+  },
+});
+
+/** The report is that of the second worker, which does not run the check. */
+function report({ api }: Site, lines: string, hours = 0): void {
+  const text = `time ${Date.parse(hoursAgo(hours)) / 1000}\n${lines}`;
+  api.set(NODES, { items: [nodeDownFor(0), readyNode({ [DISK_REPORT_ANNOTATION]: text })] });
+}
 
 function stopController({ api }: Site, joined?: string): void {
   const lease = { metadata: { name: "k0s-ctrl-kc1" }, spec: { renewTime: hoursAgo(1) } };
@@ -96,6 +111,7 @@ test("on a good day, it reads a share, prunes, posts to the URL, and records tha
 
 test.each<[string, (site: Site) => unknown, string[]]>([
   ["no backup of a PVC", ({ snapshots }) => (snapshots["pvcs"] = []), ["overdue"]],
+  ["no backup of the Git repository", ({ fail }) => fail(/site cat/, 10), ["site"]],
   ["a failed upload", failUpload, ["cluster"]],
   [
     "only a future backup of the cluster",
@@ -115,6 +131,20 @@ test.each<[string, (site: Site) => unknown, string[]]>([
   ["a failed pruning", ({ fail }) => fail(/^pvcs prune/), ["prune"]],
   ["a node that is down", ({ api }) => api.set(NODES, { items: [nodeDownFor(1)] }), ["member"]],
   ["a node that restarts", ({ api }) => api.set(NODES, { items: [nodeDownFor(0.2)] }), []],
+  ["a disk with room", (site) => report(site, "disk 85 85 /var\ndisk 1 - /var/openebs"), []],
+  ["a disk that lacks space", (site) => report(site, "disk 86 1 /var"), ["disk"]],
+  ["a disk that lacks inodes", (site) => report(site, "disk 1 86 /var"), ["disk"]],
+  ["a hostPath in memory", (site) => report(site, "disk 1 1 /var\nmemory /srv"), ["memory"]],
+  ["a hostPath on the disk", (site) => report(site, "disk 1 1 /var\nunsaved /srv"), []],
+  ["a worker that no longer reports", (site) => report(site, "disk 1 1 /var", 2), ["broken"]],
+  ["a worker that measures no disk", (site) => report(site, ""), ["broken"]],
+  ["an imported worker", ({ api }) => api.set(NODES, { items: [readyNode({})] }), []],
+  [
+    "an imported worker that evicts pods",
+    ({ api }) =>
+      api.set(NODES, { items: [readyNode({}, { type: "DiskPressure", status: "True" })] }),
+    ["disk"],
+  ],
   ["a controller that is down", (site) => stopController(site, "True"), ["member"]],
   ["a controller that has left", (site) => stopController(site, "False"), []],
   ["a controller that was removed", (site) => stopController(site), []],
@@ -141,6 +171,15 @@ test("damage is not pruned, and its share is repeated until it is repaired", asy
   expect((await check()).kinds).toEqual(["damaged", "store"]);
   fail(/nothing/);
   expect(await check()).toMatchObject({ kinds: [], nextShare: 2 });
+});
+
+test("the backups of PVCs are not pruned while a second cluster writes them", async () => {
+  const { check, snapshots, called } = siteWith();
+  snapshots["pvcs"]?.push(
+    ...snapshotsOf({ time: hoursAgo(0.5), volume: volumeName(2), since: hoursAgo(1) }),
+  );
+  expect((await check()).kinds).toEqual(["writer"]);
+  expect([called(/^pvcs (forget|prune)/), monitor.calls]).toEqual([[], []]);
 });
 
 test("a read that fails while the index changes is tried again", async () => {
@@ -229,7 +268,8 @@ describe.each([
     await whole.check();
     // The index only decides whether a failed read is tried again.
     for (const read of new Set(whole.called(/^\S+ (?!list index)/))) {
-      const garbled = /cat|snapshots/.test(read) ? ["", "null", "{}", "[{}]"] : [];
+      const garbled =
+        /cat|snapshots/.test(read) && !read.includes(".site") ? ["", "null", "{}", "[{}]"] : [];
       for (const answer of [{ code: 1 }, ...garbled.map((stdout) => ({ stdout }))]) {
         const site = sweptSite();
         site.restic.answer = (call) => (call === read ? answer : {});

@@ -154,6 +154,14 @@ test("claims whose volumes no other node has keep it, also if it is dead", async
   ]);
 });
 
+test("the hostPaths that stay behind are named", async () => {
+  const reporting = (path: string) => ({
+    annotations: { "pulumi-microvm/disks": `unsaved ${path}` },
+  });
+  show(reporting("/srv/photos"), reporting("/srv/other"));
+  expect(await check()).toMatch(/^w1 leaves, .* without a backup: \/srv\/photos on w1$/);
+});
+
 test("OSDs, finalizers and backups are named", async () => {
   cluster.pods = [pod("osd-0", { labels: { app: "rook-ceph-osd" } })];
   show({ finalizers: ["example.org/storage"] });

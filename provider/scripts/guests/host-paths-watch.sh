@@ -1,0 +1,107 @@
+# needs: k0s kubelet-login host-paths
+# Learns the hostPaths of a worker's pods from the API, at the same time as its kubelet. So it sees
+# each pod, whoever has made it, and is usually done before the kubelet has started a container.
+
+# Has an empty file for each path to which a pod has written, and which lacks backups.
+UNSAVED_PATHS=$HOST_PATHS/.unsaved
+# Has the volume of each PVC of a pod, so that the API is asked once.
+KNOWN_CLAIMS=$RUN/pod-claims
+
+# Prints a line for each volume that a pod can write to:
+#   path backup=ANNOTATION TYPE PATH
+#   claim POD_UID NAMESPACE NAME
+# shellcheck disable=SC2016 # the variables are the template's
+{
+  FIND_WRITER='{{range .volumeMounts}}{{if and (eq .name $volume.name) (not .readOnly)}}'
+  FIND_WRITER=$FIND_WRITER'{{$writes = true}}{{end}}{{end}}'
+  POD_VOLUMES='{{$pod := .}}{{$backup := ""}}{{with .metadata.annotations}}'
+  POD_VOLUMES=$POD_VOLUMES'{{$backup = or (index . "k8up.io/backup") "" | urlquery}}{{end}}'
+  POD_VOLUMES=$POD_VOLUMES'{{range $volume := .spec.volumes}}{{$writes := false}}'
+  POD_VOLUMES=$POD_VOLUMES'{{range $pod.spec.containers}}'$FIND_WRITER'{{end}}'
+  POD_VOLUMES=$POD_VOLUMES'{{range $pod.spec.initContainers}}'$FIND_WRITER'{{end}}{{if $writes}}'
+  POD_VOLUMES=$POD_VOLUMES'{{with .hostPath}}path backup={{$backup}} {{or .type "Any"}} {{.path}}'
+  POD_VOLUMES=$POD_VOLUMES'{{"\n"}}{{end}}{{with .persistentVolumeClaim}}'
+  POD_VOLUMES=$POD_VOLUMES'claim {{$pod.metadata.uid}} {{$pod.metadata.namespace}} {{.claimName}}'
+  POD_VOLUMES=$POD_VOLUMES'{{"\n"}}{{end}}{{end}}{{end}}'
+}
+VOLUME_PATH='{{with .spec.hostPath}}{{or .type "Any"}} {{.path}}{{end}}'
+VOLUME_PATH=$VOLUME_PATH'{{with .spec.local}}Directory {{.path}}{{end}}'
+
+# Pods mount these to reach the system of their node, and not to store data of their own.
+is_system_path() {
+  case ${1%/}/ in
+    / | /tmp/ | /usr/ | /usr/local/ | /usr/share/ | /var/ | /var/lib/ | /var/tmp/) ;;
+    /proc/* | /sys/* | /dev/* | /run/* | /nix/* | /boot/* | /etc/* | /bin/* | /sbin/*) ;;
+    /lib/* | /lib64/* | /usr/bin/* | /usr/sbin/* | /usr/lib*/* | /usr/src/*) ;;
+    /usr/local/bin/* | /usr/local/sbin/* | /usr/local/lib/* | /opt/cni/* | /opt/containerd/*) ;;
+    /var/run/* | /var/lock/* | /var/log/* | /var/lib/k0s/* | /var/lib/kubelet/*) ;;
+    /var/lib/cni/* | /var/lib/containerd/* | /var/lib/docker/*) ;;
+    # Their data belongs to PVCs.
+    /var/lib/rook/* | /var/openebs/ | /var/openebs/local/*) ;;
+    /*) return 1 ;;
+  esac
+}
+
+# keep_path TYPE PATH: creates it if the kubelet would, so that its first byte is on the disk.
+keep_path() {
+  if is_system_path "$2" || ! is_in_memory "$2"; then return 0; fi
+  real=$(realpath --canonicalize-missing "$2") || return 0
+  if is_system_path "$real" || ! is_in_memory "$real"; then return 0; fi
+  case $1 in
+    Any | DirectoryOrCreate) create_path "$real" directory ;;
+    FileOrCreate) create_path "$real" file ;;
+  esac
+  locked move_to_disk "$real"
+}
+
+# note_path backup=ANNOTATION PATH: records whether its data counts as unsaved.
+note_path() {
+  if is_system_path "$2"; then return 0; fi
+  note=$UNSAVED_PATHS/$(encode_path "${2%/}")
+  case $1 in
+    backup=[Ff]alse | backup=FALSE | backup=[Ff0]) rm -f "$note" ;;
+    *) [ -e "$note" ] || touch "$note" ;;
+  esac
+}
+
+# keep_claim POD_UID NAMESPACE NAME: for a PersistentVolume with a hostPath or a local path.
+keep_claim() {
+  known=$KNOWN_CLAIMS/$1.$(printf '%s' "$3" | cksum | tr ' ' -)
+  if [ ! -e "$known" ]; then
+    volume=$(as_kubelet 30 get pvc "$3" --namespace="$2" --output='jsonpath={.spec.volumeName}') &&
+      [ -n "$volume" ] && found=$(as_kubelet 30 get pv "$volume" --template="$VOLUME_PATH") ||
+      return 0
+    printf '%s\n' "$found" >"$known"
+  fi
+  read -r type path <"$known"
+  keep_path "$type" "$path"
+}
+
+# Each watch begins with all pods, so it repeats what has failed. The PVCs have a loop of their own,
+# because their requests must not hold up a hostPath.
+watch_pod_volumes() {
+  mkdir -p "$UNSAVED_PATHS" "$KNOWN_CLAIMS"
+  find "$KNOWN_CLAIMS" -type f -mmin +1440 -delete
+  list_paths_in "$WAITING_PATHS" | while IFS= read -r path; do keep_path Directory "$path"; done
+  as_kubelet 900 get pods --all-namespaces --field-selector="spec.nodeName=$(node_name)" \
+    --watch --request-timeout=600s --template="$POD_VOLUMES" |
+    while read -r kind first second rest; do
+      case $kind in
+        path) keep_path "$second" "$rest"; note_path "$first" "$rest" ;;
+        claim) printf '%s\n' "$first $second $rest" >&3 ;;
+      esac >&2
+    done 3>&1 | while read -r uid namespace name; do
+    keep_claim "$uid" "$namespace" "$name" </dev/null
+  done
+}
+
+# Prints the noted paths that have data. The directories of a provisioner belong to PVCs.
+list_unsaved_paths() {
+  list_paths_in "$UNSAVED_PATHS" | sort | while IFS= read -r path; do
+    # A NAS that does not answer counts as having data.
+    content=$(timeout -s KILL 3 find -H "$path" -maxdepth 1 -type d,f,l ! -name lost+found \
+      ! -name 'pvc-????????-*' \( -type f -o ! -samefile "$path" \) -print -quit 2>/dev/null) ||
+      [ $? = 1 ] || content=unknown
+    [ -z "$content" ] || printf '%s\n' "$path"
+  done
+}
