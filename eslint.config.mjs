@@ -77,6 +77,7 @@ const PROVIDER_FOR_OPERATIONS = [
   "commands/restart",
   "commands/restore",
   "backup/backups",
+  "backup/claims",
   "lifecycle/pool",
   "lifecycle/resource",
 ];

@@ -11,7 +11,7 @@
  *   `FluxWatch` after `K0sCluster`.
  * - `Site`: `VolumeRetention` after all nodes and reboots, and before all of `GitOps` that waits
  *   for them; without a tree, `LoadBalancer` after Cilium and all nodes; `Backups` when pods can
- *   run, then `SiteBackup`.
+ *   run, then `SiteBackup`; `FirstBackups` after `Backups` and `FluxHandOver`.
  *
  * The program itself waits for all closures before the first VM changes, because `dependsOn` would
  * need 10,000 edges for 100 VMs. So each VM waits for the slowest closure, or for an unreachable
@@ -30,6 +30,7 @@ import { earlierBackupsArgs, registerBackups, requireBackupSetup } from "./backu
 import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
+import { registerFirstBackups } from "./firstBackups";
 import type { ProviderArgs } from "./resources";
 import { GitOpsComponent } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
@@ -125,7 +126,11 @@ export class Site extends pulumi.ComponentResource {
     const gitOps = cluster && registerGitOps(args, cluster, [...settled, ...retained], options);
     if (cluster) registerLoadBalancer(args, cluster, gitOps, ownOptions);
     const podsCanRun = gitOps?.network ?? [...settled, ...retained];
-    if (cluster) registerBackups(args.model, cluster, podsCanRun, ownOptions);
+    const backups = cluster && registerBackups(args.model, cluster, podsCanRun, ownOptions);
+    if (backups) {
+      const after = gitOps?.flux ? [backups, gitOps.flux.handOver] : [backups];
+      registerFirstBackups(args.model, { ...ownOptions, dependsOn: after });
+    }
     this.#parts = {
       name,
       model: args.model,

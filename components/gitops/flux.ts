@@ -82,6 +82,7 @@ export class FluxComponent extends pulumi.ComponentResource {
   /** The commit that Flux has applied. */
   readonly revision: pulumi.Output<string>;
   readonly #writing: readonly ResourceWithWriters[];
+  readonly #handOver: pulumi.Resource;
 
   /** @internal */
   constructor(args: FluxArgs, opts?: pulumi.ComponentResourceOptions) {
@@ -172,6 +173,7 @@ export class FluxComponent extends pulumi.ComponentResource {
     );
     // The hand-over reports who changes the GitRepository and the root Kustomization.
     this.#writing = [...needed, ...credentials, controllers, handOver];
+    this.#handOver = handOver;
     this.revision = handOver.revision;
     this.registerOutputs(emptyOutputsAfter([handOver]));
   }
@@ -179,6 +181,11 @@ export class FluxComponent extends pulumi.ComponentResource {
   /** @internal The resources that report who changes the objects of Flux. */
   get writing(): readonly ResourceWithWriters[] {
     return this.#writing;
+  }
+
+  /** @internal For `dependsOn`: Flux has applied the commit. */
+  get handOver(): pulumi.Resource {
+    return this.#handOver;
   }
 }
 

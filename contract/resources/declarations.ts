@@ -1,6 +1,7 @@
 /** The declaration of each resource, by its type. The program uses only the types of index.ts. */
 import { declaration as backups } from "./backups";
 import { declaration as clusterApi } from "./clusterApi";
+import { declaration as firstBackups } from "./firstBackups";
 import { declaration as fluxControllers } from "./fluxControllers";
 import { declaration as fluxHandOver } from "./fluxHandOver";
 import { declaration as fluxWatch } from "./fluxWatch";
@@ -37,4 +38,5 @@ export const RESOURCE_DECLARATIONS = {
   [seed.type]: seed,
   [backups.type]: backups,
   [siteBackup.type]: siteBackup,
+  [firstBackups.type]: firstBackups,
 };

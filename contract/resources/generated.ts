@@ -629,6 +629,12 @@ export interface InputDescriptions extends Record<string, unknown> {
     /** SHA-256 of the commits, and of the files' names and contents. */
     files?: unknown;
   };
+  FirstBackups: {
+    /** Address of the bucket. A new one gets first backups again. */
+    bucket?: unknown;
+    /** Whether the daily check has a URL to call. */
+    hasMonitor?: unknown;
+  };
 }
 
 export interface OutputDescriptions extends Record<string, unknown> {
@@ -901,6 +907,10 @@ export interface OutputDescriptions extends Record<string, unknown> {
     /** ID of the newest snapshot after the last backup. */
     newest?: unknown;
   };
+  FirstBackups: {
+    /** done; pending: the bucket has no repositories yet. */
+    status?: unknown;
+  };
 }
 
 /** The inputs and outputs of each resource. */
@@ -993,5 +1003,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
     "repository", "region", "ca", "password", "accessKey", "secretKey", "retention",
     "hasStackPassphrase", "passphrase", "directories", "settingsFile", "siteFile", "files",
     "status", "stateKey", "tag", "newest",
+  ],
+  FirstBackups: [
+    "bucket", "hasMonitor", "status",
   ],
 };

@@ -6,6 +6,7 @@ import { listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { shortList } from "../../contract/plural";
+import { backUpClaims } from "../../provider/backup/claims";
 import type { Context } from "../../provider/lifecycle/resource";
 import { noClusterError, withStackCluster } from "../stack/cluster";
 import { EXIT, messageWithRemedy } from "../terminal/errors";
@@ -13,7 +14,7 @@ import type { ExitCode } from "../terminal/errors";
 import { wasInterrupted } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { backUpClaims, reportClaimBackups } from "./claims/backup";
+import { reportClaimBackups } from "./claims/backup";
 import { CLAIM_WORK_SECONDS, withClaimWork } from "./claims/work";
 import { backUpClusterAndReport } from "./cluster/backup";
 

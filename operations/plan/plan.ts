@@ -239,6 +239,7 @@ const FATES: Partial<Record<ResourceType, string>> = {
   VolumeRetention: "retained volumes stay so; new ones go with their claims",
   Backups: "no further backups go to the bucket; those in it stay",
   SiteBackup: "its backups stay in the bucket",
+  FirstBackups: "its backups stay in the bucket",
   LoadBalancer: "the pool and the policy go, unless Flux applies them",
   GitSeed: "the repository stays in Gitea",
   FluxControllers: FLUX_STAYS,

@@ -12,6 +12,7 @@ import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import { ASKS_ENV } from "../../contract/consent";
 import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../contract/copies";
+import { BACKUPS_FOLLOW_ENV } from "../../contract/firstBackups";
 import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import { readNotices, DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
 import {
@@ -39,6 +40,8 @@ export interface RunSettings {
   areClaimsPending?: boolean;
   /** The run belongs to a recovery, whose plan has considered the backups. */
   isRecovery?: boolean;
+  /** The command makes backups after the run, so the run makes no first ones. */
+  makesBackups?: boolean;
   /** The command that holds the cluster's lock. The run shares it. */
   lockHolder?: string | undefined;
   /** Of a copy of the site. */
@@ -180,6 +183,7 @@ function engineVariables(
     ...(isMachinesOnly && { [MACHINES_ONLY_ENV]: "true" }),
     ...(areClaimsPending && { [CLAIMS_PENDING_ENV]: "1" }),
     ...(isRecovery && { [RECOVERY_ENV]: "1" }),
+    ...(settings.makesBackups && { [BACKUPS_FOLLOW_ENV]: "1" }),
     ...(lockHolder && { [LOCK_HOLDER_ENV]: lockHolder }),
     ...(lease && { [COPY_HOLDER_ENV]: lease.holder, [COPY_EXPIRES_ENV]: lease.expires }),
   };

@@ -3,6 +3,7 @@ import { PULUMI_PACKAGE_NAME } from "../../contract/names";
 import { withPulumiLifecycle } from "../lifecycle/lifecycle";
 import type { ResourceHandler } from "../lifecycle/resource";
 import { backupsResource } from "./backups";
+import { firstBackupsResource } from "./backups/first";
 import { siteBackupResource } from "./backups/site";
 import { k0sClusterResource } from "./k0sCluster";
 import { k0sNodeResource } from "./k0sNode";
@@ -40,6 +41,7 @@ const ALL = [
   withPulumiLifecycle(helmSeedResource),
   withPulumiLifecycle(backupsResource),
   withPulumiLifecycle(siteBackupResource),
+  withPulumiLifecycle(firstBackupsResource),
 ];
 
 /** `microvm:index:MicroVm` -> the resource. */

@@ -6,6 +6,7 @@ import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
 import { askBackupAgent } from "../../../observation/backupAgent";
+import { backUpClaims } from "../../../provider/backup/claims";
 import type { OpenSite } from "../../ending/baseline";
 import { withStackCluster } from "../../stack/cluster";
 import { explainCheckFaults } from "../../status/findings/backupFaults";
@@ -14,7 +15,7 @@ import type { ExitCode } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import { printJson } from "../../terminal/terminal";
 import type { JsonFlag, Terminal } from "../../terminal/terminal";
-import { backUpClaims, reportClaimBackups } from "./backup";
+import { reportClaimBackups } from "./backup";
 import { CLAIM_WORK_SECONDS, requireBucket, withClaimWork } from "./work";
 import type { ClaimWorkWithHosts } from "./work";
 

@@ -24,6 +24,7 @@ const SUBJECTS: Readonly<Record<ResourceType, string>> = {
   LoadBalancer: "the address pool of the Services",
   VolumeRetention: "the retention of volumes",
   Backups: "the setup of the backups",
+  FirstBackups: "the first run of the backups",
   SiteBackup: "the backup of the site's repository",
 };
 

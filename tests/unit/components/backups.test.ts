@@ -15,7 +15,7 @@ const model = siteWith(`, recipients: [${AGE_KEY}], appendOnly: true`);
 function configure(...names: string[]): void {
   const entries = names.map((name): [string, string] => [
     `pulumi-microvm:backup${name}`,
-    "hunter2",
+    name === "AccessKey" ? "id" : "hunter2",
   ]);
   pulumi.runtime.setAllConfig(Object.fromEntries(entries));
 }
@@ -27,6 +27,7 @@ async function inputsOf(site: SiteModel, type: string) {
   const find = (name: string) => requests.find((one) => one.getType().endsWith(`:${name}`));
   // The program must have ended before the test does.
   await until(() => find(site.copy ? "Backups" : "SiteBackup") !== undefined);
+  await until(() => find(type) !== undefined);
   return propertiesOf(find(type)?.getObject()?.toJavaScript());
 }
 
@@ -63,6 +64,18 @@ test.each([
   expect(Object.values(inputs)).not.toContain("hunter2");
 });
 
+test("the first backups know the bucket, and whether it has a monitor", async () => {
+  const bucket = "s3:https://s3.example.org/b";
+  expect(await inputsOf(model, "FirstBackups")).toEqual({ bucket, hasMonitor: true });
+  configure("Password", "AccessKey", "SecretKey");
+  expect(await inputsOf(model, "FirstBackups")).toEqual({ bucket, hasMonitor: false });
+});
+
+test("the name of the bucket's user is no secret", async () => {
+  pulumi.runtime.setConfig("pulumi-microvm:backupAccessKey", "home");
+  expect(await inputsOf(model, "Backups")).toMatchObject({ accessKey: "home" });
+});
+
 test("GUARD: the provider learns where the backups of an earlier cluster are", async () => {
   const inputs = await inputsOf(model, "providers:microvm");
   expect(inputs["backupRepository"]).toBe("s3:https://s3.example.org/b/pulumi-microvm.lab");
@@ -79,6 +92,14 @@ test("each setting of the bucket reaches the resource", async () => {
   const keys = JSON.stringify({ ...same, recipients: [AGE_KEY], excludeNamespaces: ["scratch"] });
   const inputs = await inputsOf(siteWith(`, ${keys.slice(1, -1)}`), "Backups");
   expect(inputs).toMatchObject({ ...same, excludedNamespaces: ["scratch"] });
+});
+
+test("a member that joins, or whose host is back, changes the inputs", async () => {
+  const membersOf = async (site: SiteModel) => (await inputsOf(site, "Backups"))["members"];
+  const members = model.vms.filter(({ role }) => role).map((vm) => `${vm.hypervisor}/${vm.name}`);
+  expect(await membersOf(model)).toEqual(members.sort());
+  const hypervisors = model.hypervisors.map((one) => ({ ...one, maintenance: true }));
+  expect(await membersOf({ ...model, hypervisors })).toEqual([]);
 });
 
 test("a temporary cluster has its own repository for its PVCs, and calls no monitor", async () => {

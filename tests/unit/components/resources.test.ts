@@ -52,6 +52,7 @@ const TOKENS = Object.keys(schema.resources);
 const ADD_ONS = [
   "Backups",
   "SiteBackup",
+  "FirstBackups",
   "ClusterApi",
   "GitSeed",
   "FluxControllers",

@@ -1,0 +1,22 @@
+/** The first backups in a new bucket. */
+import { BACKUP_SECRETS } from "../contract/backups";
+import type { ResourceInputs } from "../contract/resources";
+import type { SiteModel } from "../site/model";
+import { resourceClass } from "./sdk/managed";
+import type { ResourceArgs } from "./sdk/managed";
+import * as pulumi from "./sdk/pulumi";
+
+class FirstBackups extends resourceClass("FirstBackups")<
+  ResourceArgs<ResourceInputs<"FirstBackups">>
+> {}
+
+/** Does nothing for a site without a bucket, and for a temporary cluster. */
+export function registerFirstBackups(
+  { cluster, copy }: SiteModel,
+  options: pulumi.CustomResourceOptions,
+): void {
+  const bucket = cluster?.backup?.bucket?.address;
+  if (bucket === undefined || copy !== undefined) return;
+  const hasMonitor = new pulumi.Config().getSecret(BACKUP_SECRETS.pingUrl) !== undefined;
+  new FirstBackups("backups", { bucket, hasMonitor }, options);
+}

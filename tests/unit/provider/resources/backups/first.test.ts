@@ -1,0 +1,134 @@
+/** `FirstBackups` as the engine drives it. The members and the API are stand-ins. */
+import { ProviderError } from "../../../../../base/errors";
+import { silentLog } from "../../../../../base/log";
+import { pause } from "../../../../../base/wait";
+import { readClusterUpload } from "../../../../../clients/backups/check";
+import { readBackupSettings, readRepositoryIds } from "../../../../../clients/backups/installation";
+import { listVolumeClaims } from "../../../../../clients/kube/volumes";
+import { BACKUPS_FOLLOW_ENV } from "../../../../../contract/firstBackups";
+import { RECOVERY_ENV } from "../../../../../contract/recovery";
+import { backUpCluster } from "../../../../../provider/backup/backups";
+import { backUpClaims } from "../../../../../provider/backup/claims";
+import { HostPool } from "../../../../../provider/lifecycle/pool";
+import { Stack } from "../../../../scripts/stack";
+
+jest.mock("../../../../../base/wait", () => ({
+  ...jest.requireActual<object>("../../../../../base/wait"),
+  pause: jest.fn(),
+}));
+jest.mock("../../../../../clients/backups/check");
+jest.mock("../../../../../clients/backups/installation");
+jest.mock("../../../../../clients/kube/volumes", () => ({
+  ...jest.requireActual<object>("../../../../../clients/kube/volumes"),
+  listVolumeClaims: jest.fn(),
+}));
+jest.mock("../../../../../provider/backup/backups");
+jest.mock("../../../../../provider/backup/claims");
+
+const BUCKET = "s3:https://s3.example.org/backups";
+const site = (more: object = {}) => ({
+  "FirstBackups backups": { bucket: BUCKET, hasMonitor: true, ...more },
+});
+const claim = (name: string, volumeName: string) => ({
+  metadata: { namespace: "shop", name },
+  spec: { volumeName },
+});
+const saved = (name: string) => ({
+  claims: [name],
+  outcomes: [{ claim: name, result: "complete" }],
+});
+
+let stack: Stack;
+let infos: string[];
+
+beforeEach(() => {
+  jest.resetAllMocks();
+  jest.replaceProperty(process, "env", {});
+  stack = new Stack("prod", () => ({ hosts: "{}" }));
+  infos = [];
+  jest.spyOn(silentLog, "info").mockImplementation((_, text) => void infos.push(text));
+  jest.spyOn(HostPool.prototype, "cluster").mockReturnValue({ objects: () => ({}) });
+  jest.mocked(readBackupSettings).mockResolvedValue({ repository: "r" });
+  jest.mocked(readRepositoryIds).mockResolvedValue({ r: "id" });
+  jest.mocked(listVolumeClaims).mockResolvedValue([claim("data", "pv")]);
+  jest.mocked(backUpClaims).mockResolvedValue([saved("shop/data")]);
+  jest.mocked(backUpCluster).mockResolvedValue({ name: "new" });
+  jest.mocked(readClusterUpload).mockResolvedValue({ name: "new", fault: "" });
+});
+afterEach(() => jest.restoreAllMocks());
+
+test("the first up saves everything and says what to keep; the next one asks nothing", async () => {
+  await stack.up(site());
+  expect(infos).toEqual([
+    "The bucket has a backup of the cluster, shop/data.",
+    expect.stringMatching(/^Save these[^]*the address s3:[^]*passphrase/),
+  ]);
+  expect(stack.warnings).toEqual([]);
+  jest.mocked(HostPool.prototype.cluster).mockClear();
+  await stack.up(site({ hasMonitor: false }));
+  expect(HostPool.prototype.cluster).not.toHaveBeenCalled();
+  expect(infos).toHaveLength(2);
+
+  await stack.up(site({ bucket: `${BUCKET}/new` }));
+  expect(backUpCluster).toHaveBeenCalledTimes(2);
+});
+
+test("it names what has no backup and why, and leaves that to the schedule", async () => {
+  const error = new ProviderError("operation", "kw2 is out of reach");
+  const torn = { claim: "shop/db", result: "incomplete", cause: "no room" };
+  jest
+    .mocked(backUpClaims)
+    .mockResolvedValue([
+      saved("shop/data"),
+      { claims: ["shop/a", "shop/b"], outcomes: [], error },
+      { claims: ["shop/db"], outcomes: [torn] },
+    ]);
+  jest.mocked(listVolumeClaims).mockResolvedValue([claim("data", "pv"), claim("idle", "")]);
+  jest.mocked(readClusterUpload).mockResolvedValue({ name: "old", fault: "" });
+  await stack.up(site());
+  expect(infos[0]).toBe("The bucket has a backup of shop/data.");
+  expect(stack.warnings).toEqual([
+    expect.stringContaining("of the cluster: the controller has not uploaded it"),
+    expect.stringContaining("of shop/a, shop/b: kw2 is out of reach"),
+    expect.stringContaining("of shop/db: no room"),
+    expect.stringContaining("of shop/idle: it has no volume yet"),
+  ]);
+  expect(await stack.preview(site())).toEqual([]);
+});
+
+test("a failure of the PVCs does not cost the cluster its backup", async () => {
+  jest.mocked(backUpClaims).mockRejectedValue(new Error("the API is busy"));
+  await stack.up(site());
+  expect(infos[0]).toBe("The bucket has a backup of the cluster.");
+  expect(stack.warnings).toEqual([expect.stringContaining("of the PVCs: the API is busy")]);
+});
+
+test("it waits for a PVC that gets its volume", async () => {
+  jest.mocked(listVolumeClaims).mockResolvedValueOnce([claim("data", "")]);
+  await stack.up(site());
+  expect(pause).toHaveBeenCalledTimes(1);
+  expect(stack.warnings).toEqual([]);
+});
+
+test("after a bucket that was down, the next up makes the backups", async () => {
+  jest.mocked(readRepositoryIds).mockResolvedValueOnce({});
+  await stack.up(site());
+  expect(stack.warnings).toEqual([expect.stringContaining("Nothing is backed up yet")]);
+  expect(backUpClaims).not.toHaveBeenCalled();
+  await stack.up(site());
+  expect(backUpClaims).toHaveBeenCalledTimes(1);
+  expect(await stack.preview(site())).toEqual([]);
+});
+
+test("it warns without a monitor, and of a trivial passphrase", async () => {
+  process.env["PULUMI_CONFIG_PASSPHRASE"] = "x";
+  await stack.up(site({ hasMonitor: false }));
+  expect(stack.warnings.join()).toMatch(/empty or trivial[^]*nobody is told/);
+});
+
+test.each([RECOVERY_ENV, BACKUPS_FOLLOW_ENV])("GUARD: with %s, it saves nothing", async (name) => {
+  process.env[name] = "1";
+  await stack.up(site());
+  expect(HostPool.prototype.cluster).not.toHaveBeenCalled();
+  expect(await stack.preview(site())).toEqual([]);
+});
