@@ -10,6 +10,8 @@ export const STACK = "released";
 export const SETTINGS = `Pulumi.${STACK}.yaml`;
 /** Stands for the project's directory in a recording. */
 const PLACE = "/home/operator/site";
+/** That of all recorded states. */
+const PASSPHRASE = { PULUMI_CONFIG_PASSPHRASE: "lab" };
 
 const PROJECT = `name: recorded
 runtime: { name: nodejs, options: { typescript: false } }
@@ -50,7 +52,7 @@ export class Project {
 
   /** Runs a command of the operator, and returns its standard output. */
   async run(command: readonly string[], expectedCode = 0): Promise<string> {
-    const env = { ...labEnvironment(), KUBECONFIG: this.at("kubeconfig") };
+    const env = { ...labEnvironment(), ...PASSPHRASE, KUBECONFIG: this.at("kubeconfig") };
     const options = { cwd: this.directory, env, timeoutSeconds: 1800 };
     const { code, stdout, stderr } = await attempt(inOperator(command), options);
     if (code === expectedCode) return stdout;

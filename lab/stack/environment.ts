@@ -1,10 +1,10 @@
 /** The environment of the lab's commands: its own Pulumi home, backend, SSH agent and Nix. */
-import { chmodSync, existsSync, mkdirSync, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { chmodSync, existsSync, mkdirSync, statSync, writeFileSync } from "node:fs";
+import { delimiter, dirname, join } from "node:path";
 import { compileCacheDirectory } from "../../base/compileCache";
 import { pathWithEngine } from "../install/engine";
 import { cacheDirectory, labSource, stateDirectory } from "../paths";
-import { agentSocket } from "../machines/ssh";
+import { agentSocket, operatorKey } from "../machines/ssh";
 import { KEY_SERVICE_SETTINGS } from "../standIns/keyService";
 
 export const pulumiHome = join(stateDirectory, "pulumi");
@@ -15,6 +15,9 @@ export const programDirectory = join(stateDirectory, "bin");
 /** For the temporary files of its commands. Tests search it for secrets. */
 export const temporaryDirectory = join(stateDirectory, "tmp");
 export const kubeconfigFile = join(stateDirectory, "kubeconfig");
+const configHome = join(stateDirectory, "config");
+/** The operator's key as a file, where the commands look for one that opens backups. */
+const backupKeyFile = join(configHome, "pulumi-microvm", "backup-key.txt");
 
 const OWN_TEMPORARY_FILES = { TMPDIR: temporaryDirectory, XDG_RUNTIME_DIR: temporaryDirectory };
 const SETGID = 0o2000;
@@ -26,6 +29,9 @@ export function ensureDirectories(): void {
   for (const one of [stateDirectory, cacheDirectory]) chmodSync(one, statSync(one).mode & ~SETGID);
   for (const directory of [pulumiHome, backend, programDirectory, temporaryDirectory])
     mkdirSync(directory, { recursive: true });
+  if (existsSync(backupKeyFile)) return;
+  mkdirSync(dirname(backupKeyFile), { recursive: true });
+  writeFileSync(backupKeyFile, operatorKey.privateKey, { mode: 0o600 });
 }
 
 export function labEnvironment(): NodeJS.ProcessEnv {
@@ -42,7 +48,8 @@ export function labEnvironment(): NodeJS.ProcessEnv {
     PULUMI_HOME: pulumiHome,
     PULUMI_BACKEND_URL: `file://${backend}`,
     // The lab's stacks have no real secrets.
-    PULUMI_CONFIG_PASSPHRASE: "lab",
+    PULUMI_CONFIG_PASSPHRASE: "passphrase-of-the-lab",
+    XDG_CONFIG_HOME: process.env["PULUMI_MICROVM_LAB_CONFIG"] ?? configHome,
     ...KEY_SERVICE_SETTINGS,
     PULUMI_SKIP_UPDATE_CHECK: "true",
     // lab/install/plugins.ts has installed what is available. Otherwise each command would try to

@@ -127,7 +127,7 @@ export class NixosSite extends Repository {
       ...Object.fromEntries(own),
       NIX_CONFIG: `${process.env["NIX_CONFIG"] ?? ""}\n${features}`,
       PULUMI_BACKEND_URL: `file://${join(this.root, "state")}`,
-      PULUMI_CONFIG_PASSPHRASE: "walkthrough",
+      PULUMI_CONFIG_PASSPHRASE: "passphrase-of-the-walkthrough",
       PULUMI_SKIP_UPDATE_CHECK: "true",
       PULUMI_MICROVM_SSH_CONFIG: this.hypervisor.sshConfig,
       PATH: [this.bucket.programs, process.env["PATH"]].join(delimiter),

@@ -8,6 +8,7 @@ import { listHeldBackVms } from "../../observation/heldBackVms";
 import { isApiStopped } from "../../observation/stoppedCluster";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
+import { canOpenClusterBackups } from "../stack/backupKeys";
 import { bindRecordedCluster } from "../stack/cluster";
 import { giteaClaimInState } from "../stack/giteaClaim";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
@@ -101,9 +102,10 @@ const withSchedule = z.object({ backupSchedule: z.enum(BACKUP_SCHEDULES) });
 
 /** Undefined if the cluster has no schedule, or is stopped. */
 export function readClusterBackupDuty(
-  { config: { cluster }, declared = [] }: StackState,
+  { config, resources, declared = [] }: StackState,
   flags: StackFlags,
 ): ClusterBackupDuty | undefined {
+  const { cluster } = config;
   if (cluster === undefined || stopsApi(Object.values(cluster.members))) return undefined;
   const [recorded] = declared
     .filter(({ type }) => type === `${COMPONENT_PREFIX}Site`)
@@ -114,7 +116,15 @@ export function readClusterBackupDuty(
   const schedule = recorded ?? tryLoadSiteModel(flags)?.cluster?.backup?.schedule ?? "none";
   if (schedule === "none") return undefined;
   const created = declared.find((one) => isResource(one, "K0sCluster"))?.created;
-  return { schedule, hasKey, since: created ? Date.parse(created) : 0, members: cluster.members };
+  const bucket = resources.find((one) => isResource(one, "Backups"));
+  return {
+    schedule,
+    hasKey,
+    ...(hasKey && !canOpenClusterBackups(config, flags) && { isLockedAway: true }),
+    ...(bucket && bucket.inputs["pingUrl"] === undefined && { lacksMonitor: true }),
+    since: created ? Date.parse(created) : 0,
+    members: cluster.members,
+  };
 }
 
 /** The state with these hypervisors in maintenance, because the run has left them out. */

@@ -1,10 +1,11 @@
-/** Compares the newest backup of the cluster with the schedule of the site. Pure. */
+/** Whether the cluster has a recent backup that somebody can open, and an alarm. Pure. */
 import { knownValue } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
 import { formatSnapshotTime } from "../../../clients/backups/history";
 import { isClusterBackupDue } from "../../../clients/backups/judge";
 import { BACKUP_KEY_REMEDY } from "../../../contract/backups";
-import { ownCommand } from "../../../contract/commands";
+import { ownCommand, pulumiCommand } from "../../../contract/commands";
+import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../../contract/firstBackups";
 import { isController } from "../../../contract/names";
 import { list } from "../../../contract/plural";
 import { asFault, asNote, asWarning } from "./finding";
@@ -18,7 +19,25 @@ const OBJECT = "backup of the cluster";
 export const clusterBackupTime = (name: string): string =>
   name.replace(/^(\d{4})(\d\d)(\d\dT\d\d)(\d\d)(\d\dZ).*/, "$1-$2-$3:$4:$5");
 
+const LOCKED_AWAY =
+  "Nobody may be able to open the backups of the cluster.\nThey are encrypted only for SSH keys " +
+  "that this machine does not have as files, and age cannot use an agent.";
+const LOCKED_AWAY_REMEDY = [
+  "Give the stack a key. Then run up, and make a new backup:",
+  `age-keygen | ${pulumiCommand("config set", "--secret ageKey")}`,
+  "If you keep such a file elsewhere, list its public key in cluster.backup.recipients instead.",
+];
+
 export function findClusterBackupFaults(stack: ObservedStack, now: number): StackFinding[] {
+  const { isLockedAway, lacksMonitor } = stack.backupDuty ?? {};
+  return [
+    ...judgeNewestBackup(stack, now),
+    ...(isLockedAway ? [asWarning("backup", OBJECT, LOCKED_AWAY, ...LOCKED_AWAY_REMEDY)] : []),
+    ...(lacksMonitor ? [asNote("backup", "the alarm", NO_MONITOR, NO_MONITOR_REMEDY)] : []),
+  ];
+}
+
+function judgeNewestBackup(stack: ObservedStack, now: number): StackFinding[] {
   const { clusterBackups, backupDuty } = stack;
   if (backupDuty?.hasKey === false) {
     const what = "The cluster gets no backups, because the site has no key to encrypt them for.";

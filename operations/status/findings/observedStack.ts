@@ -107,6 +107,10 @@ export interface ClusterBackupDuty {
   schedule: "hourly" | "daily" | "weekly";
   /** Whether the site has a key to encrypt them for. */
   hasKey: boolean;
+  /** Present if nobody is known to have the private part of such a key. */
+  isLockedAway?: true;
+  /** Present if the site has a bucket, and its daily check calls no monitor. */
+  lacksMonitor?: true;
   /** When the cluster was created, in milliseconds since the epoch. */
   since: number;
   members: ClusterConfig["members"];

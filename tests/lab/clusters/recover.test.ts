@@ -58,7 +58,7 @@ soakDescribe("recover", () => {
   }
 
   test("a cluster has a backup, with the key where the manual puts it", async () => {
-    process.env["XDG_CONFIG_HOME"] = home;
+    process.env["PULUMI_MICROVM_LAB_CONFIG"] = home;
     const key = join(home, "pulumi-microvm", "backup-key.txt");
     await execute("mkdir", dirname(key));
     await execute("age-keygen", "-o", key);

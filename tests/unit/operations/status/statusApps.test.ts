@@ -113,6 +113,17 @@ test("a cluster without a key for its backups is at risk", () => {
   expect(isFine).toBe(false);
 });
 
+test.each([
+  ["isLockedAway", /Nobody may be able to open[^]*age-keygen \| .*--secret ageKey/, false],
+  ["lacksMonitor", /nobody is told[^]*BACKUP_PING_URL/, true],
+])("backups with %s are a finding", (lack, says, isFine) => {
+  const backupDuty = { schedule: "daily", hasKey: true, since: 0, members: {} } as const;
+  expect(statusOf({ backupDuty: { ...backupDuty, [lack]: true } })).toMatchObject({
+    text: expect.stringMatching(says),
+    isFine,
+  });
+});
+
 test("all is not well with a failing app, or with apps that were not read", () => {
   const app = { workload: "Deployment a/b", namespace: "a", state: "1 of 2", cause: "no node" };
   expect(textOf({ unready: [app] })).toMatch(
