@@ -93,6 +93,10 @@ To get an alarm, set BACKUP_PING_URL to the URL of your monitoring service.
 You can also set it later, and repeat this command. A daily check calls the URL
 if the backups are good. Your service must alert you when the calls stop.`;
 
+const BUCKET_OF_INIT = `
+--bucket takes the keys and the monitor's URL from the variables that
+backup setup --help lists. On a terminal, init asks for those that are not set.`;
+
 const DATA_COMMANDS = `
 Which command gets which data back:
   pvc restore     the files of a PVC, from a backup in the bucket
@@ -118,6 +122,7 @@ export const HELP_NOTES: Readonly<Record<string, string>> = {
   reattach: SEE_DATA_COMMANDS,
   "pvc reattach": SEE_DATA_COMMANDS,
   recover: SEE_DATA_COMMANDS,
+  init: BUCKET_OF_INIT,
   "backup setup": CREDENTIALS,
 };
 

@@ -28,6 +28,10 @@ export function addInitCommand(program: Command, { plain }: CliContext): void {
         .choices(["local", "ceph"])
         .implies({ gitops: true }),
     )
+    .option(
+      "--bucket <address>",
+      "back up to s3:https://HOST/BUCKET, or to rest:https://HOST; default: none if init cannot ask",
+    )
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
     .option(
       "--copies <count>",

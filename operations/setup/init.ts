@@ -6,16 +6,20 @@ import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "nod
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { isSiteModule } from "../../base/project";
+import { BACKUP_SECRETS } from "../../contract/backups";
 import { pulumiProjectCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
+import { readStackSettings } from "../pulumi/config";
 import { tryPulumi } from "../pulumi/runner";
 import { readSelectedStack } from "../pulumi/selection";
 import { withCliTarget, setAdviceTarget } from "../terminal/advice";
 import { CliError, EXIT } from "../terminal/errors";
-import { savedPassphraseFile } from "../terminal/passphrase";
+import { savedPassphraseFile, withSavedPassphrase } from "../terminal/passphrase";
 import { askYesNo } from "../terminal/question";
 import type { Terminal } from "../terminal/terminal";
-import { RESUME_REMEDY, finishGitOpsSetup } from "./init/gitops/complete";
+import { chooseNewBucket, storeNewBackups } from "./backups/forInit";
+import type { NewBucket } from "./backups/forInit";
+import { RESUME_REMEDY, commitGitOpsSetup, completeGitOpsSetup } from "./init/gitops/complete";
 import { hasGeneratedTree, unchanged, addGitOpsToDraft } from "./init/gitops/draft";
 import { askWhetherGitOps, ownAppsPath, prepareGitOpsSetup } from "./init/gitops/prepare";
 import type { GitOpsSetup } from "./init/gitops/prepare";
@@ -44,10 +48,10 @@ import {
 } from "./init/repository";
 import { resolveInitRequest } from "./init/request";
 import type { InitFlags, InitArgs } from "./init/request";
-import { setUpProject } from "./init/setUp";
+import { setUpProject, trackProjectFiles } from "./init/setUp";
 import { replaceSiteText } from "./init/siteBytes";
 import { describeSiteEntries } from "./init/siteModule";
-import { requireNewStack } from "./init/stack";
+import { refuseTrivialNewPassphrase, requireNewStack } from "./init/stack";
 
 export async function initCommand(
   terminal: Terminal,
@@ -57,6 +61,8 @@ export async function initCommand(
   const request = resolveInitRequest(destinations, flags);
   const { site, project, stack } = request;
   setAdviceTarget(request);
+  const isNewStack = flags.add !== true && !readStackSettings(request).exists;
+  if (isNewStack) refuseTrivialNewPassphrase(request.directory, project);
   const { fromInventory: path } = flags;
   const listed = path === undefined ? undefined : listInventoryVms(await readInventory(path), path);
   printNotes(terminal, listed?.notes ?? []);
@@ -71,10 +77,12 @@ export async function initCommand(
     const found = listed && (await readImportedVms(terminal, hosts, { listed, request, scratch }));
     printNotes(terminal, found?.leftOut ?? []);
     let model: SiteModel;
+    let bucket: NewBucket | undefined;
     const hasHosts = site !== undefined && fresh.length === 0;
     if (hasHosts && (gitOps === undefined || hasGeneratedTree(site.model, request))) {
       model = site.model;
       terminal.note(`${request.sitePath} already has these hosts, and stays as it is.`);
+      bucket = await chooseNewBucket(terminal, request, model);
     } else {
       let draft = hasHosts ? unchanged(site) : found?.draft(keys);
       if (draft === undefined) {
@@ -85,9 +93,11 @@ export async function initCommand(
         draft = await propose(terminal, fresh, vms, request, keys);
       }
       if (gitOps !== undefined) draft = await addGitOpsToDraft(draft, hosts, request, gitOps);
-      model = await write(terminal, draft, request, { keys, scratch });
+      await confirm(terminal, draft, request, keys);
+      bucket = await chooseNewBucket(terminal, request, draft.plan.model);
+      model = await write(terminal, draft, request, scratch);
     }
-    await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps });
+    await finish(terminal, hosts, request, model, { steps: found?.steps(model), gitOps, bucket });
   } finally {
     rmSync(scratch, { recursive: true, force: true });
   }
@@ -119,14 +129,13 @@ async function propose(
   };
 }
 
-/** Shows a site, and writes it if the user agrees. */
-async function write(
+/** Shows a site, and throws unless the user agrees. */
+async function confirm(
   terminal: Terminal,
   draft: InitDraft,
-  request: InitArgs,
-  { keys, scratch }: { keys: readonly string[]; scratch: string },
-): Promise<SiteModel> {
-  const { flags, directory, site, siteFile, root } = request;
+  { flags, directory, site, siteFile }: InitArgs,
+  keys: readonly string[],
+): Promise<void> {
   const { plan } = draft;
   const kept = checkFileConflicts(directory, plan.files, plan.absent);
 
@@ -148,7 +157,15 @@ async function write(
       "init --help lists what you can choose.",
     );
   }
+}
 
+async function write(
+  terminal: Terminal,
+  { plan }: InitDraft,
+  request: InitArgs,
+  scratch: string,
+): Promise<SiteModel> {
+  const { directory, site, siteFile, root } = request;
   if (!request.hasProject) {
     const content = await terminal.during("packing pulumi-microvm", () => packSelf(root, scratch));
     plan.files.set(VENDORED_TARBALL, { content });
@@ -176,13 +193,19 @@ async function write(
   return plan.model;
 }
 
+interface Choices {
+  steps: InitNextSteps["steps"];
+  gitOps: GitOpsSetup | undefined;
+  bucket: NewBucket | undefined;
+}
+
 /** Installs what the repository needs, and prints the commands that remain. */
 async function finish(
   terminal: Terminal,
   hosts: readonly NewHost[],
   request: InitArgs,
   model: SiteModel,
-  { steps, gitOps }: { steps: InitNextSteps["steps"]; gitOps: GitOpsSetup | undefined },
+  { steps, gitOps, bucket }: Choices,
 ): Promise<void> {
   const { directory, project, stack, hasProject, pin } = request;
   const isManaged = (host: NewHost): boolean =>
@@ -221,7 +244,14 @@ async function finish(
         : RESUME_REMEDY,
     );
   }
-  if (gitOps !== undefined) await finishGitOpsSetup(terminal, request, gitOps, paths);
+  await withSavedPassphrase(project, async () => {
+    if (gitOps !== undefined) await completeGitOpsSetup(terminal, request, gitOps);
+    if (!isAddition) await storeNewBackups(terminal, request, model, bucket);
+  });
+  await trackProjectFiles({ directory, paths });
+  if (gitOps !== undefined) await commitGitOpsSetup(terminal, request, paths);
+  const hasBucket = (bucket ?? model.cluster?.backup?.bucket) !== undefined;
+  const hasMonitor = readStackSettings(request).keys.includes(BACKUP_SECRETS.pingUrl);
   const other = request.otherSites.find((one) => one.model?.copies === undefined)?.stack;
   const back =
     other === undefined || selected !== stack
@@ -240,6 +270,7 @@ async function finish(
       pin,
       isAddition,
       passphraseFile: savedPassphraseFile(project),
+      backups: hasBucket ? { hasMonitor } : undefined,
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       secretsFolder: gitOps?.hasOwnApps === true ? ownAppsPath(request.shortStack) : "",
       copies: model.copies && {

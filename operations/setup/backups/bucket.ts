@@ -2,12 +2,9 @@
 import { withPrivateDirectory } from "../../../base/privateDirectory";
 import { REPOSITORY_IDS_API, readRepositoryIds } from "../../../clients/backups/installation";
 import { Restic } from "../../../clients/backups/restic";
+import type { BucketAccess } from "../../../clients/backups/restic";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
-import {
-  BACKUP_SECRETS,
-  CLUSTER_REPOSITORY_END,
-  SITE_REPOSITORY_END,
-} from "../../../contract/backups";
+import { BACKUP_SECRETS, CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { setStackSecret } from "../../pulumi/config";
 import { withStackCluster } from "../../stack/cluster";
 import { withClusterApi } from "../../stack/releasedVolumes";
@@ -33,33 +30,33 @@ function withObjects<T>(
 }
 
 async function withRestic(
-  plan: BackupSetUpPlan,
+  access: BucketAccess,
   work: (restic: Restic) => Promise<void>,
 ): Promise<void> {
   const [unfit] = await checkRestic("it tries the address and its keys");
   if (unfit !== undefined) failUsage(unfit.what, unfit.remedy);
   await runInterruptibly((signal) =>
-    withPrivateDirectory((scratch) => work(new Restic(plan, { scratch, signal }))),
+    withPrivateDirectory((scratch) => work(new Restic(access, { scratch, signal }))),
   );
 }
 
 /** Refuses wrong keys and a wrong password. A bucket that does not answer gets only a warning. */
-export function tryBucket(terminal: Terminal, plan: BackupSetUpPlan): Promise<void> {
-  return withRestic(plan, async (restic) => {
+export function tryBucket(terminal: Terminal, access: BucketAccess): Promise<void> {
+  return withRestic(access, async (restic) => {
     const found = await terminal.during("opening the bucket", () => restic.probe());
     if (found.state !== "unreachable") requireUsable(restic.repository, found);
     else terminal.note(`warning: the address and the keys are not checked: ${found.cause}`);
   });
 }
 
-/** Opens the repositories of the stack, and creates those that are missing. */
+/** Opens the repositories that the members use, and creates those that are missing. */
 export function provideRepositories(
   terminal: Terminal,
   flags: StackFlags & { yes: boolean },
   plan: BackupSetUpPlan,
 ): Promise<void> {
   return withRestic(plan, async (first) => {
-    const all = [first, first.beside(CLUSTER_REPOSITORY_END), first.beside(SITE_REPOSITORY_END)];
+    const all = [first, first.beside(CLUSTER_REPOSITORY_END)];
     const states = await terminal.during("opening the bucket", () =>
       Promise.all(all.map(async (restic) => ({ restic, state: await restic.probe() }))),
     );

@@ -1,35 +1,33 @@
 /** The last lines of `backup setup`. */
 import { shownPath } from "../../../base/project";
-import { ownCommand } from "../../../contract/commands";
+import { pulumiCommand } from "../../../contract/commands";
+import { withRemedyBelow } from "../../../contract/faults";
+import { NO_MONITOR, NO_MONITOR_REMEDY, describeWhatToKeep } from "../../../contract/firstBackups";
+import { SITE_PASSPHRASE_SECRET } from "../../../contract/siteBackup";
+import { readStackSettings } from "../../pulumi/config";
 import { bareStackName } from "../../terminal/target";
 import type { StackFlags } from "../../terminal/target";
-import { PING_VARIABLE } from "./secrets";
 import type { BackupSetUpPlan } from "./settings";
 
 export const describeFilesToCommit = (siteFile: string, { stack }: StackFlags): string =>
   `Commit ${shownPath(siteFile)} and Pulumi.${bareStackName(stack)}.yaml.`;
 
-export function describeWhatToKeep({ bucket, secrets, hasAgeKey }: BackupSetUpPlan): string {
-  return [
-    "Save these in a password manager. They bring everything back, also this repository:",
-    `  the address ${bucket}, and its keys`,
-    `  ${locatePassphrase(process.env)}`,
-    "  your SSH key",
-    ...(hasAgeKey ? [] : ["  the private key of one of cluster.backup.recipients"]),
-    ...(secrets.pingUrl === undefined ? [ALARM_STEP] : []),
-  ].join("\n");
+/** What to keep, and whether an alarm is missing. */
+export function describeOwnersDuties(flags: StackFlags, plan: BackupSetUpPlan): string {
+  const keep = describeWhatToKeep(plan.bucket, [
+    locatePassphrase(flags, process.env),
+    ...(plan.hasAgeKey ? [] : ["the private key of one of cluster.backup.recipients"]),
+  ]);
+  if (plan.secrets.pingUrl !== undefined) return keep;
+  return `${keep}\n${withRemedyBelow(NO_MONITOR, NO_MONITOR_REMEDY)}`;
 }
 
-const ALARM_STEP =
-  "Set up the alarm, with the URL of a monitor such as Uptime Kuma:\n" +
-  `  ${PING_VARIABLE}='URL' ${ownCommand("backup setup")}`;
-
 /** In the order in which Pulumi looks for it. */
-function locatePassphrase(env: NodeJS.ProcessEnv): string {
-  const place = env["PULUMI_CONFIG_PASSPHRASE"]
-    ? "$PULUMI_CONFIG_PASSPHRASE"
-    : env["PULUMI_CONFIG_PASSPHRASE_FILE"];
-  return place
-    ? `the passphrase, which is in ${place}`
-    : "the passphrase, or the access to the stack's secrets provider";
+function locatePassphrase(flags: StackFlags, env: NodeJS.ProcessEnv): string {
+  if (!readStackSettings(flags).hasPassphrase) {
+    const command = pulumiCommand("config get", SITE_PASSPHRASE_SECRET);
+    return `the access to the stack's secrets provider, and the output of: ${command}`;
+  }
+  const file = env["PULUMI_CONFIG_PASSPHRASE"] ? undefined : env["PULUMI_CONFIG_PASSPHRASE_FILE"];
+  return `the passphrase, which is in ${file ?? "$PULUMI_CONFIG_PASSPHRASE"}`;
 }

@@ -1,16 +1,23 @@
 /** The secrets of the backups, and the variables in which the user passes them. */
+import { randomBytes } from "node:crypto";
 import { BACKUP_SECRETS } from "../../../contract/backups";
 import type { BucketSecrets } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
+import { PING_VARIABLE } from "../../../contract/firstBackups";
 import { list } from "../../../contract/plural";
-import { readConfigValue, setStackSecret } from "../../pulumi/config";
+import {
+  readConfigValue,
+  readStackSettings,
+  setStackSecret,
+  setStackValue,
+} from "../../pulumi/config";
 import { pulumiStdout } from "../../pulumi/runner";
 import { failUsage } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 
-export const PING_VARIABLE = "BACKUP_PING_URL";
-
 const NAMES = ["password", "accessKey", "secretKey", "pingUrl"] as const;
+
+export const makePassword = (): string => randomBytes(24).toString("hex");
 
 /** Not the variables of restic: AWS_ACCESS_KEY_ID may be the key of Pulumi's state. */
 export const loginVariables = (bucket: string): [string, string] =>
@@ -53,10 +60,15 @@ export async function storeBucketSecrets(
   stored: BucketSecrets,
   wanted: BucketSecrets,
 ): Promise<void> {
-  for (const name of NAMES.filter((one) => wanted[one] !== stored[one])) {
+  // The access key only names a user. Earlier releases have stored it as a secret.
+  const isMasked = readStackSettings(flags).secretKeys.includes(BACKUP_SECRETS.accessKey);
+  for (const name of NAMES) {
+    const key = BACKUP_SECRETS[name];
     const value = wanted[name];
-    if (value === undefined) await pulumiStdout(flags, ["config", "rm", BACKUP_SECRETS[name]]);
-    else await setStackSecret(flags, BACKUP_SECRETS[name], value);
+    if (value === stored[name] && !(name === "accessKey" && isMasked)) continue;
+    if (value === undefined) await pulumiStdout(flags, ["config", "rm", key]);
+    else if (name === "accessKey") await setStackValue(flags, key, value);
+    else await setStackSecret(flags, key, value);
   }
 }
 

@@ -7,7 +7,6 @@ import { upCommand } from "../../deploy/up";
 import { openSiteForBaseline } from "../../ending/baseline";
 import type { PlannedEffects } from "../../ending/compare";
 import { openSiteAndEnd } from "../../ending/ending";
-import { setStackSecret } from "../../pulumi/config";
 import { readSiteModel, siteFile } from "../../stack/site";
 import { EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";
 import type { ExitCode } from "../../terminal/errors";
@@ -17,10 +16,9 @@ import type { Terminal } from "../../terminal/terminal";
 import { provideRepositories, tryBucket } from "./bucket";
 import { removeK8up } from "./k8up/removal";
 import { removeK8upFromTree } from "./k8up/tree";
-import { describeFilesToCommit, describeWhatToKeep } from "./report";
-import { storeBucketSecrets } from "./secrets";
-import { planBackupSetUp } from "./settings";
-import { checkBackupSiteKeys, writeBackupSiteKeys } from "./siteKeys";
+import { describeFilesToCommit, describeOwnersDuties } from "./report";
+import { planBackupSetUp, refuseTrivialPassphrase, storeBackupSetUp } from "./settings";
+import { checkBackupSiteKeys } from "./siteKeys";
 
 export interface BackupSetUpFlags extends StackFlags {
   yes?: boolean;
@@ -38,16 +36,16 @@ export async function backupSetUpCommand(
   // The plan shows the warnings about the site.
   const site = readSiteModel({ ...terminal, note: () => undefined }, stackSite);
   const plan = await planBackupSetUp(flags, stackSite, site, address);
+  // A recovery corrects the keys of existing backups with --no-deploy, and must not be held up.
+  const hasBackups = site.cluster?.backup?.bucket !== undefined || plan.isMove;
+  if (deploy || !hasBackups) refuseTrivialPassphrase(flags);
   checkBackupSiteKeys(stackSite.file, plan.keys);
   // A site with copies has no cluster of its own. Each copy gets backups with its next `copy up`.
   const deploys = deploy && site.copies === undefined;
   if (deploys) await provideRepositories(terminal, { ...flags, yes }, plan);
   else await tryBucket(terminal, plan);
 
-  // The site comes last: once it has the bucket, nothing is read from K8up's files any more.
-  await storeBucketSecrets(flags, plan.stored, plan.secrets);
-  if (plan.newAgeKey !== undefined) await setStackSecret(flags, "ageKey", plan.newAgeKey);
-  writeBackupSiteKeys(stackSite.file, plan.keys);
+  await storeBackupSetUp(flags, stackSite.file, plan);
   terminal.print(`The backups go to ${plan.repository}`);
   if (!deploys) {
     if (site.copies !== undefined) await removeK8upFromTree(terminal, stackSite, site);
@@ -62,7 +60,8 @@ export async function backupSetUpCommand(
   const asStep = (effects: PlannedEffects): void => {
     planned = planned === undefined ? effects : { ...planned, mayRemoveApps: true };
   };
-  const up = (): Promise<ExitCode> => upCommand(terminal, { ...flags, yes, asStep }, []);
+  const settings = { makesBackups: true };
+  const up = (): Promise<ExitCode> => upCommand(terminal, { ...flags, yes, asStep, settings }, []);
   const steps: (() => Promise<ExitCode>)[] = [
     up,
     () => withFleetingSteps(terminal, (brief) => backUpAndCheck(brief, flags)),
@@ -74,7 +73,8 @@ export async function backupSetUpCommand(
     terminal.note(`The setup is not finished. To continue: ${ownCommand("backup setup")}`);
     return code;
   }
-  terminal.print(`\n${describeFilesToCommit(stackSite.file, flags)}\n${describeWhatToKeep(plan)}`);
+  terminal.print(`\n${describeFilesToCommit(stackSite.file, flags)}`);
+  terminal.print(describeOwnersDuties(flags, plan));
   const words = {
     good: `The backups of ${flags.stack} are set up.`,
     done: `The first backups of ${flags.stack} are made`,

@@ -1,10 +1,16 @@
-/** Decides which keys of the site and which secrets of the stack `backup setup` writes. */
+/** The keys of the site and the secrets of the stack that `backup setup` and `init` write. */
 import { randomBytes } from "node:crypto";
 import { tryGit } from "../../../base/git";
-import { outputOf } from "../../../base/process";
+import {
+  TRIVIAL_PASSPHRASE,
+  isTrivialPassphrase,
+  readStackPassphrase,
+} from "../../../base/passphrase";
+import { formatAgeIdentity } from "../../../contract/age";
 import { toResticCredentials } from "../../../contract/backups";
 import type { BucketSecrets } from "../../../contract/backups";
 import { pulumiCommand } from "../../../contract/commands";
+import { SITE_PASSPHRASE_SECRET } from "../../../contract/siteBackup";
 import { ageRecipientsOf } from "../../../gitops/decryption";
 import {
   BACKUP_ADDRESS_REMEDY,
@@ -14,12 +20,18 @@ import {
 import type { BackupSiteKeys, SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import type { StackSite } from "../../../site/stack";
-import { stackSecrets } from "../../pulumi/config";
+import { readStackSettings, setStackSecret, stackSecrets } from "../../pulumi/config";
 import { noClusterError } from "../../stack/cluster";
 import { failUsage } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";
 import { readK8upSettings } from "./k8up/settings";
-import { selectBucketSecrets, withExportedSecrets } from "./secrets";
+import {
+  makePassword,
+  selectBucketSecrets,
+  storeBucketSecrets,
+  withExportedSecrets,
+} from "./secrets";
+import { writeBackupSiteKeys } from "./siteKeys";
 
 export interface BackupSetUpPlan {
   bucket: string;
@@ -35,6 +47,8 @@ export interface BackupSetUpPlan {
   /** Only if the stack gets one. */
   newAgeKey: string | undefined;
   hasAgeKey: boolean;
+  /** The stack has no passphrase, and nothing else that opens the backup of its repository. */
+  lacksSitePassphrase: boolean;
   /** Whether the settings come from K8up. */
   isMove: boolean;
 }
@@ -45,6 +59,7 @@ export async function planBackupSetUp(
   stackSite: StackSite,
   site: SiteModel,
   address: string | undefined,
+  env = process.env,
 ): Promise<BackupSetUpPlan> {
   if (site.cluster === undefined) throw noClusterError();
   const stated = site.cluster.backup?.bucket;
@@ -55,11 +70,11 @@ export async function planBackupSetUp(
 
   const stored = selectBucketSecrets(config);
   const known = former?.secrets ?? withoutForeignLogin(stored, stated?.address, bucket);
-  const given = withExportedSecrets(known, bucket, process.env);
-  const secrets = { ...given, password: given.password ?? randomBytes(24).toString("hex") };
+  const given = withExportedSecrets(known, bucket, env);
+  const secrets = { ...given, password: given.password ?? makePassword() };
 
   const newAgeKey = ageKey === undefined ? await makeAgeKey(site) : undefined;
-  const region = process.env["BACKUP_REGION"];
+  const region = env["BACKUP_REGION"];
   const keys: BackupSiteKeys = {
     ...former?.keys,
     ...(bucket !== stated?.address && { bucket }),
@@ -76,8 +91,41 @@ export async function planBackupSetUp(
     hasNewPassword: given.password === undefined,
     newAgeKey,
     hasAgeKey: (ageKey ?? newAgeKey) !== undefined,
+    lacksSitePassphrase:
+      !readStackSettings(flags).hasPassphrase &&
+      !config.has(SITE_PASSPHRASE_SECRET) &&
+      !site.copies,
     isMove: former !== undefined,
   };
+}
+
+/** The site comes last: once it has the bucket, nothing is read from K8up's files any more. */
+export async function storeBackupSetUp(
+  flags: StackFlags,
+  siteFile: string,
+  plan: BackupSetUpPlan,
+): Promise<void> {
+  await storeBucketSecrets(flags, plan.stored, plan.secrets);
+  if (plan.newAgeKey !== undefined) await setStackSecret(flags, "ageKey", plan.newAgeKey);
+  if (plan.lacksSitePassphrase) await setStackSecret(flags, SITE_PASSPHRASE_SECRET, makePassword());
+  writeBackupSiteKeys(siteFile, plan.keys);
+}
+
+export function refuseTrivialPassphrase(flags: StackFlags): void {
+  if (!readStackSettings(flags).hasPassphrase) return;
+  if (!isTrivialPassphrase(readStackPassphrase(process.env))) return;
+  failUsage(
+    TRIVIAL_PASSPHRASE,
+    `Change it with \`${pulumiCommand("stack change-secrets-provider", "passphrase")}\`. ` +
+      "Put the new one in place of the old one, and repeat the command.",
+  );
+}
+
+/** Returns the address as the site file has it. */
+export function parseBucketAddress(address: string): string {
+  const fault = validateBucketAddress(address);
+  if (fault === undefined) return normalizeBucketAddress(address);
+  failUsage(`the address ${fault.what}`, `To correct it, ${fault.remedy}.`);
 }
 
 function chooseBucket(
@@ -89,10 +137,7 @@ function chooseBucket(
   if (chosen === undefined) {
     failUsage("the site has no bucket yet", `Pass its address: ${BACKUP_ADDRESS_REMEDY}.`);
   }
-  const fault = validateBucketAddress(chosen);
-  if (fault !== undefined)
-    failUsage(`the address ${fault.what}`, `To correct it, ${fault.remedy}.`);
-  const bucket = normalizeBucketAddress(chosen);
+  const bucket = parseBucketAddress(chosen);
   if (ofK8up === undefined || bucket === normalizeBucketAddress(ofK8up)) return bucket;
   failUsage(
     `K8up makes the backups of this site in another bucket, ${ofK8up}`,
@@ -112,11 +157,11 @@ function withoutForeignLogin(
 }
 
 /** Flux may have the key of an encrypted tree in another way. The stack's would replace that. */
-async function makeAgeKey({ gitOps, copies }: SiteModel): Promise<string | undefined> {
+export async function makeAgeKey({ gitOps, copies }: SiteModel): Promise<string | undefined> {
   const mayHaveKey = gitOps?.tree
     ? (await tryGit(gitOps.tree.directory, "grep", "-lF", "ENC[AES256_GCM")) !== undefined
     : gitOps?.flux !== undefined;
-  return mayHaveKey || copies ? undefined : outputOf("age-keygen", []);
+  return mayHaveKey || copies ? undefined : formatAgeIdentity(randomBytes(32));
 }
 
 /** With the stack's key among the recipients, the passphrase opens the cluster's backups. */

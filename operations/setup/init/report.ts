@@ -3,6 +3,8 @@ import { basename, dirname, join } from "node:path";
 import { addTargetToCommands } from "../../../base/advice";
 import { shellWord } from "../../../base/shell";
 import { ownCommand, ownProjectCommand } from "../../../contract/commands";
+import { withRemedyBelow } from "../../../contract/faults";
+import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../../contract/firstBackups";
 import { rangeText } from "../../../contract/loadBalancer";
 import { DOCS } from "../../../contract/manual";
 import { addressInEachCopy } from "./copies";
@@ -65,6 +67,8 @@ export interface InitNextSteps {
   /** With `--add`: the user knows the site, and needs only the steps for the new hosts. */
   isAddition?: boolean;
   passphraseFile: string | undefined;
+  /** Absent if the site has no bucket. */
+  backups?: { hasMonitor: boolean } | undefined;
   /** With --gitops. */
   ageKeyFile?: string | undefined;
   /** The part of the tree that this key opens. Default: all. */
@@ -139,8 +143,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
       ? []
       : [
           `Keep a copy of ${passphraseFile} in a safe place.\n` +
-            "This passphrase opens the state" +
-            (remaining.ageKeyFile === undefined ? ".\n" : ", and also your backups.\n") +
+            "This passphrase opens the state, and also your backups.\n" +
             "Only Pulumi's own commands need these settings:\n" +
             indentLines([
               `export PULUMI_CONFIG_PASSPHRASE_FILE=${shellWord(passphraseFile)}`,
@@ -153,12 +156,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
           `${remaining.ageKeyFile} opens the secrets in gitops/${secretsFolder}. ` +
             "The stack has a copy of it.",
         ]),
-    ...(remaining.ageKeyFile === undefined || copies !== undefined
-      ? []
-      : [
-          "Nothing backs up your apps' data yet. To add daily backups, with an alarm:\n" +
-            indentLines([commandFor(remaining, "backup setup s3:https://HOST/BUCKET")]),
-        ]),
+    ...describeBackups(remaining),
     ...(copies?.keyFile === undefined
       ? []
       : [
@@ -176,6 +174,20 @@ export function describeNextSteps(remaining: InitNextSteps): string {
     `Next:\n${indentLines(commands)}`,
     ...(steps?.after ?? []),
   ].join("\n\n");
+}
+
+function describeBackups(remaining: InitNextSteps): string[] {
+  const { backups, hasCluster, isAddition, copies, steps, stack } = remaining;
+  if (!hasCluster || isAddition === true || copies !== undefined || steps !== undefined) return [];
+  if (backups === undefined) {
+    return [
+      "Nothing backs up your apps' data yet. To add daily backups, with an alarm:\n" +
+        indentLines([commandFor(remaining, "backup setup s3:https://HOST/BUCKET")]),
+    ];
+  }
+  const made = "The first `up` with the bucket ends with a backup of the cluster and of each PVC.";
+  if (backups.hasMonitor) return [made];
+  return [made, addTargetToCommands(withRemedyBelow(NO_MONITOR, NO_MONITOR_REMEDY), { stack })];
 }
 
 /** The user runs these commands in the new project, so they need no directory. */

@@ -40,6 +40,8 @@ export interface InitFlags {
   addresses?: string;
   hostKey?: string[];
   stateVersion?: string;
+  /** The address of the bucket for the backups. Default: a question on a terminal, else none. */
+  bucket?: string;
   /** The path of an Ansible inventory. */
   fromInventory?: string;
 }
@@ -160,6 +162,15 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
   }
   if (flags.gitops === true && flags.cluster === false) {
     failUsage(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);
+  }
+  if (flags.bucket !== undefined && flags.cluster === false) {
+    failUsage("--bucket needs a cluster", "Omit --bucket or --no-cluster.");
+  }
+  if (flags.bucket !== undefined && (flags.add === true || flags.fromInventory !== undefined)) {
+    failUsage(
+      "--bucket is only for a new site with new VMs",
+      "Omit it. The command `backup setup` adds backups afterwards.",
+    );
   }
   for (const destination of destinations) {
     if (/^(ssh:\/\/)?(\w[\w.@-]*@)?[\w[][\w.:[\]-]*$/.test(destination)) continue;

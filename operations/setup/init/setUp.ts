@@ -56,18 +56,21 @@ export async function setUpProject(terminal: Terminal, setup: ProjectSetup): Pro
   };
 
   // Nix reads only the files that Git tracks.
-  const isTracked = await step("git add", () => track(setup));
+  const isTracked = await step("git add", () => trackProjectFiles(setup));
   if (isTracked) await step("nix flake lock", () => lock(setup));
   if (!setup.isAddition) {
     const install = ["install", "--no-audit", "--no-fund", ...packages];
     await step("npm install", () => outputOf("npm", install, { cwd }));
     await step("pulumi stack init", () => ensureStack(cwd, project, stack, !setup.hasProject));
   }
-  if (isTracked) await step("git add", () => track(setup));
+  if (isTracked) await step("git add", () => trackProjectFiles(setup));
   return failures;
 }
 
-async function track({ directory: cwd, paths }: ProjectSetup): Promise<void> {
+export async function trackProjectFiles({
+  directory: cwd,
+  paths,
+}: Pick<ProjectSetup, "directory" | "paths">): Promise<void> {
   // 1: a repository has this directory, and does not ignore it. That may be a parent's.
   const { code } = await runGit(cwd, ["check-ignore", "--quiet", "flake.nix"]);
   if (code !== 1 && !existsSync(join(cwd, ".git"))) {

@@ -4,6 +4,8 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync }
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { z } from "zod";
+import { tryReadFile } from "../../../base/files";
+import { TRIVIAL_PASSPHRASE, isTrivialPassphrase } from "../../../base/passphrase";
 import { isProgramMissing } from "../../../base/process";
 import { pulumiProjectCommand } from "../../../contract/commands";
 import { pulumiStdout } from "../../pulumi/runner";
@@ -58,6 +60,30 @@ export async function requireNewStack(scratch: string, project: string, stack: s
   );
 }
 
+const hasStackSettings = (directory: string): boolean =>
+  existsSync(directory) && readdirSync(directory).some((name) => /^Pulumi\..+\.ya?ml$/.test(name));
+
+/** The project's file with the passphrase of a new stack. Undefined if the user has set one. */
+const ownPassphraseFile = (project: string, hasStacks: boolean): string | undefined =>
+  (hasStacks ? savedPassphraseFile(project) : undefined) ?? defaultPassphraseFile(project);
+
+/** Throws if a new stack would get a trivial passphrase. A missing file gets a random one. */
+export function refuseTrivialNewPassphrase(directory: string, project: string): void {
+  const own = ownPassphraseFile(project, hasStackSettings(directory));
+  const exported = setting("PULUMI_CONFIG_PASSPHRASE");
+  const file =
+    exported === undefined ? (own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE")) : undefined;
+  const text = file === undefined ? (exported ?? "") : tryReadFile(file)?.trim();
+  if (text === undefined || (own !== undefined && statSync(own).size === 0)) return;
+  if (!isTrivialPassphrase(text)) return;
+  const remedy =
+    file === undefined
+      ? "Export a better one. Or unset PULUMI_CONFIG_PASSPHRASE, and init makes a random one."
+      : `Write a better one into ${file}.`;
+  const change = pulumiProjectCommand("stack change-secrets-provider passphrase");
+  failUsage(TRIVIAL_PASSPHRASE, `${remedy} If other stacks use the old one, first run: ${change}`);
+}
+
 /** Keeps an existing passphrase, because other stacks need it. */
 function ensurePassphrase(file: string): void {
   mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
@@ -85,10 +111,7 @@ export async function ensureStack(
         "Otherwise, change the name in Pulumi.yaml.",
     );
   }
-  const hasStacks =
-    names.length > 0 || readdirSync(cwd).some((name) => /^Pulumi\..+\.ya?ml$/.test(name));
-  const own =
-    (hasStacks ? savedPassphraseFile(project) : undefined) ?? defaultPassphraseFile(project);
+  const own = ownPassphraseFile(project, names.length > 0 || hasStackSettings(cwd));
   const file = own ?? setting("PULUMI_CONFIG_PASSPHRASE_FILE");
   if (file !== undefined && (own !== undefined || !existsSync(file))) ensurePassphrase(file);
   const env = file === undefined ? {} : { PULUMI_CONFIG_PASSPHRASE_FILE: resolve(file) };

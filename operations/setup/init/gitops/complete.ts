@@ -11,7 +11,6 @@ import { pulumiCommand } from "../../../../contract/commands";
 import { isEmptyYaml } from "../../../../gitops/tree/noObjects";
 import { stackSecrets, setStackSecret } from "../../../pulumi/config";
 import { CliError, EXIT, errorText } from "../../../terminal/errors";
-import { withSavedPassphrase } from "../../../terminal/passphrase";
 import type { Terminal } from "../../../terminal/terminal";
 import { readIfExists, readTemplateFile, writeAtomically } from "../repository";
 import type { InitArgs } from "../request";
@@ -24,29 +23,36 @@ export const RESUME_REMEDY = "Correct that, and run the same command with --gito
 const SOPS = `${TREE}/.sops.yaml`;
 const EXAMPLE_COMMENT = /^# Replace the key .*\r?\n/;
 
-/** Writes Flux's manifests, sets the secrets and commits. `paths`: the other files of init. */
-export async function finishGitOpsSetup(
+const manifestsOf = ({ shortStack }: InitArgs): string =>
+  `${TREE}/${fluxManifestsPath(shortStack)}`;
+
+function step(terminal: Terminal, name: string, work: () => Promise<void>): Promise<void> {
+  return terminal.during(name, work).catch((error: unknown) => {
+    const what = `the site is written, but not ready:\n  ${name} failed: ${errorText(error)}`;
+    throw new CliError(what, EXIT.failed, RESUME_REMEDY);
+  });
+}
+
+/** Writes Flux's manifests, and sets the secrets. */
+export async function completeGitOpsSetup(
   terminal: Terminal,
   init: InitArgs,
   gitOps: GitOpsSetup,
-  paths: readonly string[],
 ): Promise<void> {
-  const step = <T>(name: string, work: () => Promise<T>): Promise<T> =>
-    terminal.during(name, work).catch((error: unknown) => {
-      const what = `the site is written, but not ready:\n  ${name} failed: ${errorText(error)}`;
-      throw new CliError(what, EXIT.failed, RESUME_REMEDY);
-    });
-  const manifests = `${TREE}/${fluxManifestsPath(init.shortStack)}`;
-  const file = join(init.directory, manifests);
+  const file = join(init.directory, manifestsOf(init));
   // A site that already had the tree may have an empty file.
   if (gitOps.manifests !== undefined && isEmptyYaml(readIfExists(file) ?? "")) {
     writeAtomically(file, gitOps.manifests, 0o666);
   }
-  await step("setting the secrets", () =>
-    withSavedPassphrase(init.project, () => setSecrets(init, gitOps)),
-  );
-  await step("git commit", () => commit(init, manifests, paths));
+  await step(terminal, "setting the secrets", () => setSecrets(init, gitOps));
 }
+
+/** `paths`: the other files of init. */
+export const commitGitOpsSetup = (
+  terminal: Terminal,
+  init: InitArgs,
+  paths: readonly string[],
+): Promise<void> => step(terminal, "git commit", () => commit(init, manifestsOf(init), paths));
 
 /** Existing secrets stay. */
 async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
@@ -58,23 +64,23 @@ async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
   }
 
   const rules = readIfExists(join(directory, SOPS)) ?? readTemplateFile(root, SOPS);
+  const stated = secrets.get("ageKey");
   if (gitOps.hasOwnApps) {
-    const own = secrets.get("ageKey") ?? readIfExists(keyFile) ?? (await newKey(keyFile));
-    addOwnRule(init, rules, await recipientOf(own));
-    if (!secrets.has("ageKey")) await setStackSecret(init, "ageKey", own);
+    const saved = await ensureKeyFile(keyFile, stated);
+    addOwnRule(init, rules, await recipientOf(stated ?? saved));
+    if (stated === undefined) await setStackSecret(init, "ageKey", saved);
     return;
   }
-  const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
-  if (copiesKeyFile !== undefined && !secrets.has("ageKey")) {
-    const own = readIfExists(copiesKeyFile) ?? (await newKey(copiesKeyFile));
-    await setStackSecret(init, "ageKey", own);
+  if (copiesKeyFile !== undefined && stated === undefined) {
+    await setStackSecret(init, "ageKey", await ensureKeyFile(copiesKeyFile));
   }
-  const hasKey = copiesKeyFile !== undefined || secrets.has("ageKey");
-  if (hasKey && !hasExample) return;
-  const stated = copiesKeyFile === undefined ? secrets.get("ageKey") : undefined;
-  const key = stated ?? readIfExists(keyFile) ?? (hasExample ? await newKey(keyFile) : undefined);
+  const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
+  // The key of temporary clusters must not open the secrets of the other stacks.
+  const own = copiesKeyFile === undefined ? stated : undefined;
+  const key = hasExample ? await ensureKeyFile(keyFile, own) : readIfExists(keyFile);
   const recipient = key === undefined ? undefined : await recipientOf(key);
   if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
+    if ((copiesKeyFile ?? stated) !== undefined) return;
     throw new Error(
       `${SOPS} has a key that is not in ${keyFile}. Give the stack its private key: ` +
         pulumiCommand("config set", "--secret ageKey <KEY_FILE"),
@@ -84,7 +90,10 @@ async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
     const text = rules.replace(EXAMPLE_COMMENT, "").replace(EXAMPLE_AGE_KEY, recipient);
     writeAtomically(join(directory, SOPS), text, 0o666);
   }
-  if (!hasKey) await setStackSecret(init, "ageKey", key);
+  const [identity = key] = /^AGE-\S+/m.exec(key) ?? [];
+  if (copiesKeyFile !== undefined || stated?.includes(identity) === true) return;
+  // The earlier key stays, because it opens the backups of the cluster.
+  await setStackSecret(init, "ageKey", stated === undefined ? key : `${stated}\n${key}`);
 }
 
 /** Lets sops encrypt the files in the stack's folders for its key. The first matching rule wins. */
@@ -105,10 +114,14 @@ function addOwnRule(init: InitArgs, rules: string, age: string): void {
   writeAtomically(join(init.directory, SOPS), document.toString({ lineWidth: 0 }), 0o666);
 }
 
-/** age-keygen creates the file with mode 0600, and overwrites none. */
-async function newKey(file: string): Promise<string> {
-  mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
-  await outputOf("age-keygen", ["-o", file]);
+/** Returns the key in the file. A new file gets the stack's key, or else a new one. */
+async function ensureKeyFile(file: string, ofStack?: string): Promise<string> {
+  if (!existsSync(file)) {
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
+    // age-keygen creates the file with mode 0600.
+    if (ofStack === undefined) await outputOf("age-keygen", ["-o", file]);
+    else writeAtomically(file, `${ofStack.trim()}\n`, 0o600);
+  }
   return readFileSync(file, "utf8");
 }
 

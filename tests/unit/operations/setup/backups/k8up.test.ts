@@ -21,6 +21,7 @@ jest.mock("../../../../../operations/recover/stack", () => ({
 jest.mock("../../../../../operations/pulumi/config", () => ({
   ...jest.requireActual<object>("../../../../../operations/pulumi/config"),
   setStackSecret: jest.fn(),
+  setStackValue: jest.fn(),
 }));
 
 useRecordedSite();

@@ -7,7 +7,7 @@ import { Recording } from "../../../../../lab/release/recording";
 import { backUpEverything } from "../../../../../operations/backups/all";
 import { claimsCheckCommand } from "../../../../../operations/backups/claims/command";
 import { upCommand } from "../../../../../operations/deploy/up";
-import { setStackSecret } from "../../../../../operations/pulumi/config";
+import { setStackSecret, setStackValue } from "../../../../../operations/pulumi/config";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
 import { withClusterApi } from "../../../../../operations/stack/releasedVolumes";
 import { messageWithRemedy } from "../../../../../operations/terminal/errors";
@@ -20,6 +20,7 @@ export const AGE_KEY = recording.readJson(
   z.object({ ageKey: z.string() }),
 ).ageKey;
 export const SITE = "stacks/lab.yaml";
+export const SETTINGS = "Pulumi.lab.yaml";
 export const TREE = ".site/gitops";
 
 const SOPS = `for file; do :; done
@@ -95,7 +96,8 @@ export function useRecordedSite(): void {
     git("config", "user.name", "test");
     git("config", "user.email", "test@example.org");
     writeProgram("sops", SOPS);
-    writeProgram("age-keygen", `echo ${AGE_KEY}`);
+    writeFileSync(place(SETTINGS), "encryptionsalt: salt\n");
+    process.env["PULUMI_CONFIG_PASSPHRASE"] = "a good passphrase";
     resticEnds();
     Object.assign(world, { secrets: { ageKey: AGE_KEY }, api: new FakeApi() });
 
@@ -104,10 +106,15 @@ export function useRecordedSite(): void {
       const succeed = () => Promise.resolve(world.steps.push(name) && 0);
       jest.mocked(step).mockReset().mockImplementation(succeed);
     }
-    jest.mocked(setStackSecret).mockImplementation((_, key, value) => {
-      world.secrets[key] = value;
-      return Promise.resolve();
-    });
+    for (const set of [setStackSecret, setStackValue]) {
+      jest
+        .mocked(set)
+        .mockReset()
+        .mockImplementation((_, key, value) => {
+          world.secrets[key] = value;
+          return Promise.resolve();
+        });
+    }
     const context = { deadline: Infinity, signal: new AbortController().signal };
     jest
       .mocked(withStackCluster)

@@ -1,12 +1,20 @@
 /** `backup setup` in a site without backups. The drill runs it with the real steps. */
-import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  appendFileSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { BACKUP_MAPS_API } from "../../../../../clients/backups/installation";
 import { ageRecipientsOf } from "../../../../../gitops/decryption";
 import { upCommand } from "../../../../../operations/deploy/up";
+import { setStackSecret, setStackValue } from "../../../../../operations/pulumi/config";
 import { writeBackupSiteKeys } from "../../../../../operations/setup/backups/siteKeys";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
 import { calls, place } from "../../../cli/standIns";
-import { AGE_KEY, SITE, backupKeys, edit, read, resticEnds, setUp } from "./recordedSite";
+import { SETTINGS, SITE, backupKeys, edit, read, resticEnds, setUp } from "./recordedSite";
 import { useRecordedSite, world, writeProgram } from "./recordedSite";
 
 jest.mock("../../../../../operations/backups/all");
@@ -22,13 +30,14 @@ jest.mock("../../../../../operations/recover/stack", () => ({
 jest.mock("../../../../../operations/pulumi/config", () => ({
   ...jest.requireActual<object>("../../../../../operations/pulumi/config"),
   setStackSecret: jest.fn(),
+  setStackValue: jest.fn(),
 }));
 
 useRecordedSite();
 
 const S3 = "s3:https://s3.example.org/backups";
 const SECRET = "a'b\"${c}: #d";
-const recipients = ageRecipientsOf(AGE_KEY);
+const recipients = (): string[] => ageRecipientsOf(world.secrets["ageKey"] ?? "");
 const withTree = (): string => read("with-tree.yaml");
 
 beforeEach(() => {
@@ -43,18 +52,56 @@ test("a site without Flux gets its keys, its secrets, and its first backups", as
   const before = read(SITE);
   const { out } = await setUp(`${S3}/`);
   expect(world.steps).toEqual(["up", "backups", "check"]);
-  expect(backupKeys()).toEqual({ bucket: S3, recipients });
+  expect(backupKeys()).toEqual({ bucket: S3, recipients: recipients() });
   expect(read(SITE).replace(/^ {2}backup:\n( {4}.*\n)+/m, "")).toBe(before);
   expect(world.secrets).toEqual({
-    ageKey: `${AGE_KEY}\n`,
+    ageKey: expect.stringMatching(/^AGE-SECRET-KEY-1/),
     backupAccessKey: "id",
     backupSecretKey: SECRET,
     backupPassword: expect.stringMatching(/^\w{48}$/),
   });
-  const created = ["", ".cluster", ".site"].map((end) => `init ${S3}/site.lab${end}.`);
+  const created = ["", ".cluster"].map((end) => `init ${S3}/site.lab${end}.`);
   expect(read("restic-calls").match(/^init.*/gm)).toEqual(created);
   expect([out, read("restic-calls"), ...calls()].join()).not.toContain(SECRET);
   expect(out).toMatch(/the address s3:[^]*passphrase[^]*SSH key[^]*BACKUP_PING_URL/);
+  expect(jest.mocked(upCommand).mock.calls[0]?.[1].settings).toEqual({ makesBackups: true });
+});
+
+test.each(["", "x"])("the passphrase %j is refused before anything is written", async (phrase) => {
+  process.env["PULUMI_CONFIG_PASSPHRASE"] = phrase;
+  for (const words of [[S3], [S3, "--no-deploy"]]) {
+    expect((await setUp(...words)).out).toMatch(/empty or trivial[^]*change-secrets-provider/);
+    expect([backupKeys(), world.secrets]).toEqual([undefined, {}]);
+  }
+});
+
+test("a trivial passphrase does not keep a recovery from correcting the keys", async () => {
+  await setUp(S3);
+  Object.assign(process.env, { PULUMI_CONFIG_PASSPHRASE: "x", BACKUP_SECRET_KEY: "new" });
+  expect((await setUp()).out).toContain("empty or trivial");
+  expect((await setUp("--no-deploy")).code).toBe(0);
+  expect(world.secrets["backupSecretKey"]).toBe("new");
+});
+
+test("a stack with another secrets provider gets a passphrase for its repository", async () => {
+  writeFileSync(place(SETTINGS), "secretsprovider: hashivault://lab\n");
+  delete process.env["PULUMI_CONFIG_PASSPHRASE"];
+  expect((await setUp(S3)).out).toMatch(/config get.* backupPassphrase/);
+  const { backupPassphrase } = world.secrets;
+  expect(backupPassphrase).toMatch(/^\w{48}$/);
+  await setUp();
+  expect(world.secrets["backupPassphrase"]).toBe(backupPassphrase);
+});
+
+test("the access key is no secret, also if an earlier release has stored it as one", async () => {
+  const keysOf = (set: typeof setStackValue) => jest.mocked(set).mock.calls.map(([, key]) => key);
+  await setUp(S3);
+  await setUp();
+  expect(keysOf(setStackValue)).toEqual(["backupAccessKey"]);
+  appendFileSync(place(SETTINGS), "config:\n  site:backupAccessKey: { secure: v1:x }\n");
+  await setUp();
+  expect(keysOf(setStackValue)).toEqual(["backupAccessKey", "backupAccessKey"]);
+  expect(keysOf(setStackSecret)).not.toContain("backupAccessKey");
 });
 
 test.each([
@@ -133,7 +180,7 @@ test("another server does not get the keys of the first one", async () => {
   Object.assign(process.env, { BACKUP_ACCESS_KEY: "", BACKUP_SECRET_KEY: "" });
   expect((await setUp("s3:https://other.example.org/backups")).out).toContain("keys of the bucket");
   await setUp(`${S3}/more`);
-  expect(backupKeys()).toEqual({ bucket: `${S3}/more`, recipients });
+  expect(backupKeys()).toEqual({ bucket: `${S3}/more`, recipients: recipients() });
 });
 
 test("a wiped repository begins anew only after a yes", async () => {
@@ -156,7 +203,7 @@ test("--no-deploy only writes, also if the bucket does not answer", async () => 
     code: 0,
     out: expect.stringContaining("not checked"),
   });
-  expect([backupKeys(), world.steps]).toEqual([{ bucket: S3, recipients }, []]);
+  expect([backupKeys(), world.steps]).toEqual([{ bucket: S3, recipients: recipients() }, []]);
   resticEnds("exit 12");
   expect((await setUp("--no-deploy")).out).toContain("another password");
 });

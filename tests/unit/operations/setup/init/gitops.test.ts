@@ -29,6 +29,8 @@ import {
   network,
   type Changes,
 } from "../../../../../lab/contract/nixos/surveys";
+import { formatAgeIdentity } from "../../../../../contract/age";
+import { ageRecipientsOf } from "../../../../../gitops/decryption";
 import { rangeText } from "../../../../../contract/loadBalancer";
 import { findSopsRule, parseSopsRules } from "../../../../../clients/sops/rules";
 import type { SiteModel } from "../../../../../site/model";
@@ -46,11 +48,14 @@ const PEERS = ["192.0.2.11", "192.0.2.12", "192.0.2.13"];
 const world: {
   facts: Changes;
   questions: string[];
+  /** For the questions that take a text, in their order. */
+  answers: string[];
   wantsFlux?: boolean | undefined;
   wantsCeph?: boolean;
 } = {
   facts: {},
   questions: [],
+  answers: [],
 };
 
 jest.mock("../../../../../operations/setup/init/ssh", () => ({
@@ -68,12 +73,19 @@ jest.mock("../../../../../operations/setup/init/ssh", () => ({
   },
 }));
 jest.mock("../../../../../operations/terminal/question", () => ({
+  ask: (question: string) => answer(question),
+  askForSecret: (question: string) => answer(`hidden: ${question}`),
   askYesNo(question: string, _: string, byDefault: boolean): Promise<boolean> {
     world.questions.push(question);
     if (question.includes("Ceph")) return Promise.resolve(world.wantsCeph ?? byDefault);
     return Promise.resolve((question.includes("Flux") ? world.wantsFlux : undefined) ?? byDefault);
   },
 }));
+
+function answer(question: string): Promise<string> {
+  world.questions.push(question);
+  return Promise.resolve(world.answers.shift() ?? "");
+}
 
 /** `flux` and `age-keygen` print what Flux 2.8.8 and age 1 print, in short. */
 const PROGRAMS = {
@@ -86,17 +98,21 @@ const PROGRAMS = {
   "age-keygen": `if [ "$1" = -y ]; then sed -n 's/^AGE-SECRET-KEY-1/age1x/p'
     else umask 77; set -C
       printf '# public key: age1x%s\\nAGE-SECRET-KEY-1%s\\n' $$ $$ >"$2"; fi`,
+  restic: `[ "$1" != version ] || exec echo restic 0.18.1
+    [ "$AWS_SECRET_ACCESS_KEY" = right-key ] || { echo Access Denied >&2; exit 1; }; exit 10`,
   pulumi: `echo "$*" >>"$HOME/calls"
     for word; do case $word in --stack=*) stack=\${word#*=} ;; esac; done
     [ "$1" != config ] || [ -s "$PULUMI_CONFIG_PASSPHRASE_FILE" ] || exit 1
     case $2 in
       ls) echo [] ;;
-      init) echo salt >Pulumi.$stack.yaml; echo $stack >"$HOME/selected" ;;
+      init) printf 'encryptionsalt: s\\nconfig:\\n' >Pulumi.$stack.yaml
+        echo $stack >"$HOME/selected" ;;
       select) echo $stack >"$HOME/selected" ;;
       --show-name) cat "$HOME/selected" ;;
       set) [ ! -e "$HOME/no-$4" ] || { echo locked >&2; exit 1; }
-        cat >"$HOME/$stack-$4"; echo "site:$4: secure" >>Pulumi.$stack.yaml ;;
-      --json) printf {; for name in ageKey giteaPassword; do
+        cat >"$HOME/$stack-$4"; sed -i "/^  site:$4:/d" Pulumi.$stack.yaml
+        echo "  site:$4: { secure: x }" >>Pulumi.$stack.yaml ;;
+      --json) printf {; for name in ageKey giteaPassword backupPassword; do
           [ ! -e "$HOME/$stack-$name" ] ||
             printf '"site:%s": {"value": "%s"},' $name "$(tail -n 1 "$HOME/$stack-$name")"
         done; echo '"other:key": {}}' ;;
@@ -149,7 +165,7 @@ beforeEach(() => {
     ...{ HOME: home, XDG_CONFIG_HOME: place("config"), PULUMI_HOME: place("pulumi") },
   };
   process.stdin.isTTY = false;
-  Object.assign(world, { facts: {}, questions: [], wantsFlux: undefined });
+  Object.assign(world, { facts: {}, questions: [], answers: [], wantsFlux: undefined });
 });
 afterEach(() => {
   process.env = before.env;
@@ -184,6 +200,75 @@ test("three hosts get three copies, the secrets, and a commit of our files", asy
   expect(git("ls-tree", "-r", "HEAD")).toContain("gitops/apps/hello.yaml");
   expect(out).toContain(`${place(KEY)} opens the secrets`);
   expect(out).toContain("export PULUMI_CONFIG_PASSPHRASE_FILE=");
+});
+
+describe("the backups", () => {
+  const S3 = "s3:https://s3.example.org/backups";
+  const KEYS = { BACKUP_ACCESS_KEY: "home", BACKUP_SECRET_KEY: "right-key" };
+  const URL = "https://monitor.example.org/1";
+
+  test("--bucket gives the site and the stack all that `up` needs, in the commit", async () => {
+    Object.assign(process.env, KEYS);
+    writeRealKey();
+    const { failure, out } = await flux("1", "--bucket", `${S3}/`);
+    expect(failure).toBeUndefined();
+    const recipients = ageRecipientsOf(read(KEY));
+    expect(site().cluster?.backup).toMatchObject({ bucket: { address: S3 }, recipients });
+    expect(read("prod-backupSecretKey")).toBe("right-key");
+    expect(read("prod-backupPassword")).toMatch(/^\w{48}$/);
+    expect(read("calls")).toContain("config set --plaintext backupAccessKey");
+    expect(read("calls") + out).not.toContain("right-key");
+    expect(git("status", "--short")).toBe("");
+    expect(out).toMatch(/first `up` with the bucket ends[^]*nobody is told[^]*BACKUP_PING_URL/);
+  });
+
+  test("on a terminal, it asks for the bucket and the monitor, and hides the secrets", async () => {
+    process.stdin.isTTY = true;
+    world.answers = [S3, "home", "right-key", URL];
+    const { failure, out } = await init("1", "--no-gitops");
+    expect(failure).toBeUndefined();
+    const hidden = world.questions.filter((one) => one.startsWith("hidden"));
+    expect(hidden.join()).toMatch(/secret key.*monitor/);
+    expect(read("prod-backupPingUrl")).toBe(URL);
+    expect(site().cluster?.backup?.recipients).toEqual(ageRecipientsOf(read("prod-ageKey")));
+    expect(out).not.toMatch(/nobody is told: |Nothing backs up/);
+    expect(git("status", "--short")).toMatch(/^(A {2}.*\n)+$/);
+  });
+
+  test.each([
+    [[S3], { BACKUP_SECRET_KEY: "wrong" }, "Access Denied"],
+    [[S3], { BACKUP_SECRET_KEY: "" }, "the keys of the bucket are missing"],
+    [[S3], { BACKUP_PING_URL: "x" }, "not a valid URL"],
+    [[""], {}, "is not the address of a bucket"],
+    [[S3, "--no-cluster"], {}, "needs a cluster"],
+  ])("--bucket %j with %j is refused before the first file", async (words, env, says) => {
+    Object.assign(process.env, KEYS, env);
+    expect(String((await init("1", "--yes", "--bucket", ...words)).failure)).toContain(says);
+    expect(existsSync(place("site"))).toBe(false);
+  });
+
+  test("a stack without Flux has a key, which stays when it gets Flux", async () => {
+    const { out } = await init("1", "--yes");
+    expect(out).toContain("Nothing backs up your apps' data yet");
+    const key = read("prod-ageKey");
+    expect(ageRecipientsOf(key)).toHaveLength(1);
+    await init("1", "--yes");
+    expect((await flux("1")).failure).toBeUndefined();
+    expect([read("prod-ageKey"), read(KEY)]).toEqual([key, `${key}\n`]);
+    expect(statSync(place(KEY)).mode & 0o777).toBe(0o600);
+  });
+
+  test("such a stack also gets the key that the project already has", async () => {
+    await init("1", "--yes");
+    const own = ageRecipientsOf(read("prod-ageKey"));
+    writeRealKey();
+    expect((await flux("1")).failure).toBeUndefined();
+    expect(ageRecipientsOf(read("prod-ageKey"))).toEqual([...own, ...ageRecipientsOf(read(KEY))]);
+  });
+
+  function writeRealKey(): void {
+    put(KEY, `${formatAgeIdentity(new Uint8Array(32).fill(7))}\n`, 0o600);
+  }
 });
 
 test("Ceph on two modest hosts has two copies, one monitor and smaller requests", async () => {

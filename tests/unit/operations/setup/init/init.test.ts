@@ -121,21 +121,36 @@ test("three hosts get a cluster at free addresses, a stack, and the next command
 
   const passphrase = place("config/pulumi-microvm/site.passphrase");
   expect(statSync(passphrase).mode & 0o777).toBe(0o600);
-  expect(read("calls")).toBe("stack ls\nlogin --local\nstack init\n");
+  expect(read("calls")).toBe("stack ls\nlogin --local\nstack init\nconfig set\n");
   expect(out).toContain('microvm-bridge.address = "192.0.2.13/24";');
   expect(out).toMatch(/systemctl reboot[^]*nixos-rebuild test[^]*nixos-rebuild switch/);
   expect(out).toContain(`export PULUMI_CONFIG_PASSPHRASE_FILE=${passphrase}\n`);
   expect(out).toContain("    npx pulumi-microvm up\n");
 });
 
+test.each([
+  [{ PULUMI_CONFIG_PASSPHRASE: "" }, "unset PULUMI_CONFIG_PASSPHRASE"],
+  [{ PULUMI_CONFIG_PASSPHRASE: "x" }, "unset PULUMI_CONFIG_PASSPHRASE"],
+  [{ PULUMI_CONFIG_PASSPHRASE: "abababababababab" }, "unset PULUMI_CONFIG_PASSPHRASE"],
+  [{}, "site.passphrase"],
+])("a trivial passphrase is refused before the first file: %j", async (env, remedy) => {
+  put("config/pulumi-microvm/site.passphrase", "short\n");
+  Object.assign(process.env, env);
+  expect((await init("1", "--yes")).failure).toMatchObject({
+    message: expect.stringContaining("empty or trivial"),
+    remedy: expect.stringContaining(remedy),
+  });
+  expect(existsSync(place("site"))).toBe(false);
+});
+
 test("the user's backend, passphrase and files stay, and Git gets only ours", async () => {
   put("pulumi/credentials.json", '{ "current": "s3://state" }');
-  put("config/pulumi-microvm/site.passphrase", "old");
+  put("config/pulumi-microvm/site.passphrase", "the old passphrase");
   for (const file of ["README.md", ".gitignore", "id_ed25519"]) put(`site/${file}`, "mine");
   const { out } = await init("1", "--yes", "--no-cluster", "--manage-system");
-  expect(read("calls")).toBe("stack ls\nstack init\n");
+  expect(read("calls")).toBe("stack ls\nstack init\nconfig set\n");
   expect([read("config/pulumi-microvm/site.passphrase"), read("site/README.md")]).toEqual([
-    "old",
+    "the old passphrase",
     "mine",
   ]);
   expect(out).toMatch(/\.gitignore stays .* kubeconfig/);
@@ -148,11 +163,14 @@ test("the user's backend, passphrase and files stay, and Git gets only ours", as
 describe("beside the passphrase that earlier projects share", () => {
   const SHARED = "config/pulumi-microvm/passphrase";
   const OWN = "config/pulumi-microvm/site.passphrase";
-  beforeEach(() => put(SHARED, "old"));
+  beforeEach(() => put(SHARED, "the old passphrase"));
 
   test("a new project gets its own", async () => {
     const { out } = await init("1", "--yes");
-    expect([read(SHARED), read(OWN)]).toEqual(["old", expect.stringMatching(/^\w{64}\n$/)]);
+    expect([read(SHARED), read(OWN)]).toEqual([
+      "the old passphrase",
+      expect.stringMatching(/^\w{64}\n$/),
+    ]);
     expect(out).toContain(`Keep a copy of ${place(OWN)} `);
   });
 
@@ -162,7 +180,7 @@ describe("beside the passphrase that earlier projects share", () => {
     put("stacks", '[{"name":"prod"}]');
     const { out } = await init("1", "--yes", "-s", "staging");
     expect(out).toContain(`Keep a copy of ${place(SHARED)} `);
-    expect([read(SHARED), existsSync(place(OWN))]).toEqual(["old", false]);
+    expect([read(SHARED), existsSync(place(OWN))]).toEqual(["the old passphrase", false]);
   });
 
   test("a new project cannot take the name of an earlier one", async () => {
@@ -189,7 +207,7 @@ test("a second run resumes after a failed step, and --add extends the site", asy
   rmSync(place("offline"));
   expect((await init("1", "--yes")).out).toContain("saved in hosts/hv1.nix");
   expect(read("site/stacks/prod.yaml")).toBe(written);
-  expect(read("calls")).toMatch(/stack init\nstack select\n$/);
+  expect(read("calls")).toMatch(/stack init\nstack select\nconfig set\n$/);
 
   expect(String((await init("4", "--yes", "--add")).failure)).toMatch(/4: known_hosts lacks/);
   const trust = ["--host-key", sshFingerprint(sshKeyBlob(hopOf(4).hostKey))];
