@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { z } from "zod";
 import { sshConfigFile } from "../../../lab/machines/ssh";
 import { checkout } from "../../../lab/paths";
+import { labEnvironment } from "../../../lab/stack/environment";
 import { blocks, read, section } from "../../documents";
 import { expectScreen } from "../../screens";
 import { kubectl } from "../cluster";
@@ -250,7 +251,12 @@ describe("backups go to a REST server", () => {
     await restic(OF_CLUSTER, `backup --stdin --host ${recent[0].hostname} --time ${longAgo}`);
     await restic(OF_PVCS, `rewrite --path /data/photos --new-time ${longAgo} latest`);
     expect(await listAll()).toHaveLength(recent.length + 2);
-    await onRestHost(`sudo() { echo ${backupPassword} | command sudo "$@"; }\n${PRUNE}`);
+    // The passphrase opens the backup of the repository.
+    const passphrase = labEnvironment()["PULUMI_CONFIG_PASSPHRASE"] ?? "";
+    await onRestHost(`sudo() {
+        case "$*" in *.site*) echo '${passphrase}' ;; *) echo ${backupPassword} ;; esac |
+          command sudo "$@"
+      }\n${PRUNE}`);
     expect(await listAll()).toEqual(recent);
     expect(await resultOf("pvc", "check")).toContain("Your URL was called");
     expect(await countPings()).toBe(3);
