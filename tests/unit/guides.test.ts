@@ -59,7 +59,8 @@ const PLACES = ["", join(".github", "workflows"), join("gitops", "apps")];
 const PLAYBOOK = /^(\w+-microvms|(bootstrap|git-push)-[\w-]+)\.yaml$|^(kubernetes|bootstrap)\//;
 
 /** An annotation of Cilium, or the claim of the examples. */
-const OF_CLUSTER = /^lbipam\.cilium\.io\/|^(shop|other|default)\/|^pulumi-microvm\/holder$/;
+const OF_CLUSTER =
+  /^lbipam\.cilium\.io\/|^(shop|other|default)\/|^pulumi-microvm\/(holder|former-policy)$/;
 
 function exists(path: string): boolean {
   if (MADE.some((made) => path === made || (made.endsWith("/") && path.startsWith(made)))) {

@@ -1,6 +1,7 @@
 /** What a command fetches into a Git repository stays out of Git. */
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { writeWholeOutput } from "../../../../../operations/backups/claims/output";
@@ -43,8 +44,6 @@ test.each([
 
 test("outside a repository, only the output appears", async () => {
   sh("rm -r .git apps");
-  await writeWholeOutput(join(directory, "dump"), (path) =>
-    Promise.resolve(writeFileSync(path, "")),
-  );
+  await writeWholeOutput(join(directory, "dump"), (path) => writeFile(path, ""));
   expect(sh("ls -A")).toBe("dump\n");
 });
