@@ -13,7 +13,7 @@ import { judgeFreeShares } from "../../contract/diskRoom";
 import type { DiskShortage } from "../../contract/diskRoom";
 import { shortList } from "../../contract/plural";
 import { ONE_PAGE } from "./objectClient";
-import type { KubeRestClient } from "./objectClient";
+import type { ObjectApi } from "./objectClient";
 import { parseKubeNode } from "./objects";
 import type { KubeNode } from "./objects";
 
@@ -53,8 +53,8 @@ function judgeDiskLine(line: string): DiskShortage[] {
   return judgeFreeShares(place.join(" "), { space: free(space), inodes: free(inodes) });
 }
 
-export async function listDiskReports(objects: KubeRestClient): Promise<DiskReport[]> {
-  const nodes = await objects.listRequired("/api/v1/nodes", ONE_PAGE);
+export async function listDiskReports(objects: ObjectApi): Promise<DiskReport[]> {
+  const nodes = await objects.list("/api/v1/nodes", ONE_PAGE);
   return nodes.map(parseKubeNode).map(parseDiskReport);
 }
 
