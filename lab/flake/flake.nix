@@ -155,7 +155,7 @@
               k0sUnit = k0s.unit;
               k0sConfiguration = k0s.configuration;
               k0sBackupUnit = k0s.backupUnit;
-              inherit (k0s) pvcBackupUnit retainUnit;
+              inherit (k0s) nameHolderUnit pvcBackupUnit retainUnit;
             }
         ));
 

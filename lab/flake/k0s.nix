@@ -269,6 +269,20 @@ let
       ]
     else
       "";
+  nameHolderUnit =
+    if isWorker then
+      concatStringsSep "\n" [
+        "[Unit]"
+        "Description=Hold of the node's name against a replaced VM"
+        ""
+        "[Service]"
+        servicePath
+        "ExecStart=/bin/sh ${programs}/k0s-name-holder"
+        "Restart=always"
+        ""
+      ]
+    else
+      "";
   # Of a worker whose site has a bucket. Tests start it too.
   pvcBackupUnit =
     if cluster.pvcBackups or false then
@@ -298,6 +312,7 @@ in
     unit
     backupUnit
     retainUnit
+    nameHolderUnit
     pvcBackupUnit
     ;
   # What mkSite tells of the k0s of a member.

@@ -10,7 +10,8 @@
  *   programs/node, programs/restic   the same for the backups
  *   programs/postgres        only in a scenario that needs it: lab/pods/postgres.ts
  *   programs/k0s-condition, programs/k0s-backup-timer, programs/k0s-retain-watch,
- *   programs/backup-timer, programs/host-paths-boot, programs/k0s-disk-watch
+ *   programs/backup-timer, programs/host-paths-boot, programs/k0s-disk-watch,
+ *   programs/k0s-name-holder
  * The programs may be built after the hosts. Until then, their links are broken.
  */
 import * as fs from "node:fs";
@@ -22,6 +23,15 @@ import type { Edition } from "../kubernetes/programs";
 import { HOSTS, type LabHost } from "../machines/network";
 import { directoryOf, stateDirectory } from "../paths";
 
+const SCRIPTS = [
+  "k0s-condition",
+  "k0s-backup-timer",
+  "k0s-retain-watch",
+  "k0s-name-holder",
+  "backup-timer",
+  "host-paths-boot",
+  "k0s-disk-watch",
+];
 const OPTIONAL = ["pods", "postgres"] as const;
 type Optional = (typeof OPTIONAL)[number];
 
@@ -42,14 +52,7 @@ export function ensureGuestPrograms(host: LabHost, edition: Edition): void {
   for (const name of OPTIONAL.filter(hasGuestProgram)) {
     link(programs, name, fs.readlinkSync(join(added, name)));
   }
-  for (const name of [
-    "k0s-condition",
-    "k0s-backup-timer",
-    "k0s-retain-watch",
-    "backup-timer",
-    "host-paths-boot",
-    "k0s-disk-watch",
-  ]) {
+  for (const name of SCRIPTS) {
     fs.writeFileSync(join(programs, name), assembleScript(name));
   }
 }

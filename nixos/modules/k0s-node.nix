@@ -518,6 +518,17 @@ in
       };
     })
 
+    (mkIf isWorker {
+      systemd.services.k0s-name-holder = {
+        description = "Hold of the node's name against a replaced VM";
+        wantedBy = [ "multi-user.target" ];
+        serviceConfig = {
+          ExecStart = "/bin/sh ${scriptOf "k0s-name-holder"}";
+          Restart = "always";
+        };
+      };
+    })
+
     (mkIf hasBackupTimer {
       systemd.services.k0s-backup = {
         description = "Encrypted backup of the k0s cluster";

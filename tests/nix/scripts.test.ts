@@ -22,6 +22,7 @@ test.each([
   "host-paths-boot",
   "k0s-backup-timer",
   "k0s-disk-watch",
+  "k0s-name-holder",
   "k0s-retain-watch",
   "k0s-condition",
   "memory-at-start",

@@ -92,6 +92,10 @@ if [ -n "${k0sPackage:-}" ]; then
       ln -s ../k0s-retain.service "$wants/k0s-retain.service"
     done
   fi
+  if [ -n "${nameHolderUnit:-}" ]; then
+    printf '%s\n' "$nameHolderUnit" >"$out/etc/systemd/system/k0s-name-holder.service"
+    ln -s ../k0s-name-holder.service "$out/etc/systemd/system/multi-user.target.wants/"
+  fi
   programs=/usr/local/lib/pulumi-microvm-lab/programs
   if [ -n "$pvcBackupUnit" ]; then
     printf '%s\n' "$pvcBackupUnit" >"$out/etc/systemd/system/pvc-backup.service"

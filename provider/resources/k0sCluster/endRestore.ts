@@ -2,6 +2,8 @@
 import { namedMembers } from "../../../base/clusterConfig";
 import { errorText } from "../../../base/errors";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
+import { withKubeErrors } from "../../../clients/kube/failure";
+import { KubeRestClient } from "../../../clients/kube/objectClient";
 import { isWorker } from "../../../contract/names";
 import type { ClusterConfig } from "../../../contract/resources/config";
 import { guestOf } from "../../../observation/guests";
@@ -9,6 +11,7 @@ import type { GuestLocation } from "../../../observation/guests";
 import { storeDataOfRecovery } from "./plannedData";
 import { isHostForgotten, refuseIfClosed } from "../../lifecycle/closedHosts";
 import type { Context } from "../../lifecycle/resource";
+import { denyReplacedWorkers } from "../k0sNode/nameHolder";
 import type { ControllerState } from "../member/view";
 import { retryWhileLate } from "../shared/slots";
 
@@ -41,8 +44,13 @@ export async function restartKubeletsAndEndRestore(
   target: GuestLocation,
   kubelets: readonly GuestLocation[],
 ): Promise<Map<string, string>> {
-  const { endpoint = target.address } = context.pool.cluster().config;
+  const cluster = context.pool.cluster();
+  const { name, endpoint = target.address } = cluster.config;
   await storeDataOfRecovery(context, target.host);
+  // The backup can be older than this policy.
+  await withKubeErrors(target.name, name, () =>
+    denyReplacedWorkers(new KubeRestClient(cluster, context)),
+  );
   const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
   const guest = guestOf(context, target);
   await retryWhileLate(context, () => guest.endRestore(context));

@@ -10,10 +10,18 @@ import { undrainMovedMember } from "../../rollout/hostDrain";
 import { hasJoinedCluster, joinCluster } from "./join";
 import type { JoinedMember } from "./join";
 import { RANKS, inMemberSlot, changeMember, waitNodeBack, joinTask, recordMember } from "./change";
+import { reserveNameOfMember } from "./nameHolder";
 import { recordLabelsInGuest, removeFormerNode, updateKubeNode } from "./nodeObject";
 import { refuseTakenAddress, refuseTakenHostName } from "./refusals";
 import { replaceStalePods } from "./stalePods";
-import { JOINING_STATE, isReady, isWhole, k0sNodeState, nodeStateWithoutApi } from "./state";
+import {
+  JOINING_STATE,
+  isReady,
+  isWhole,
+  k0sNodeState,
+  listedOf,
+  nodeStateWithoutApi,
+} from "./state";
 import type { Inputs, State } from "./state";
 import { changeUnreachableVm, findVm } from "./vm";
 
@@ -28,6 +36,7 @@ export function k0sNodeSteps(wanted: Inputs, recorded: State | undefined, hasApi
     ["removeFormerNode", hasApi],
     ["refuseTakenAddress", hasApi],
     ["refuseTakenName", isNew],
+    ["reserveName", runs && hasApi],
     ["changeUnreachable", isNew && runs],
     ["join", isNew && runs],
     ["recordOrChange", isNew && runs],
@@ -80,6 +89,8 @@ const ACTIONS = {
   removeFormerNode: ({ context, wanted, before }) => removeFormerNode(context, wanted, before),
   refuseTakenAddress: async (run) => refuseTakenAddress(run.wanted, await observe(run)),
   refuseTakenName: async (run) => refuseTakenHostName(run.wanted, await observe(run)),
+  reserveName: async (run) =>
+    reserveNameOfMember(run.context, run.wanted, listedOf(run.wanted, await observe(run)).node),
   changeUnreachable: ({ context, wanted }) => changeUnreachableVm(context, wanted),
 
   async join(run) {

@@ -7,7 +7,8 @@
 #   so it is held back. Its mark keeps that: it also stays off if the new kw2 is down at a later
 #   boot. Only microvm-apply.sh ends this.
 # - Or hv2 comes back after a power cut, before hv1. Nothing answers, so the old kw2 starts. hv1
-#   then finds the generation 0 at the address, and starts its kw2 nevertheless.
+#   then finds the generation 0 at the address, and starts its kw2 nevertheless. The cluster refuses
+#   the old kubelet: k0s-name-holder.sh.
 #
 # Only an answer holds a VM back. If a question fails, the VM starts.
 p_nonce=autostart

@@ -245,6 +245,16 @@ describe("k0s-node", () => {
     ]);
   });
 
+  test("only a member with a kubelet holds its name", () => {
+    const unit = (role: string): unknown =>
+      evaluate(`(t.k0sNode ${node(role, "{ }")}).systemd.services.k0s-name-holder or null`);
+    expect(unit("controller")).toBeNull();
+    expect(unit("worker")).toMatchObject({
+      wantedBy: ["multi-user.target"],
+      serviceConfig: { ExecStart: `/bin/sh ${storePathOf("k0s-name-holder")}` },
+    });
+  });
+
   test("a worker gets the programs and the timer of the PVCs' backups, and keeps its k0s", () => {
     const more = "{ k0s-node.pvcBackups = true; }";
     const found = (role: string): unknown =>

@@ -8,10 +8,12 @@ import {
 } from "../../../../observation/recoveryRecord";
 import { retryTimedOutApps } from "../../../../clients/flux/retry";
 import { restartKubeletsAndEndRestore } from "../../../../provider/resources/k0sCluster/endRestore";
+import { denyReplacedWorkers } from "../../../../provider/resources/k0sNode/nameHolder";
 
 jest.mock("../../../../clients/owed/records");
 jest.mock("../../../../observation/guests");
 jest.mock("../../../../observation/recoveryRecord");
+jest.mock("../../../../provider/resources/k0sNode/nameHolder");
 
 test("a restore stores the records before it restarts a kubelet", async () => {
   const order: string[] = [];
@@ -22,6 +24,7 @@ test("a restore stores the records before it restarts a kubelet", async () => {
   jest.mocked(getOwedData).mockResolvedValue({});
   jest.mocked(oweData).mockImplementation(note("cluster"));
   jest.mocked(writeRecoveryRecord).mockImplementation(note("hosts"));
+  jest.mocked(denyReplacedWorkers).mockImplementation(note("policy"));
   jest.mocked(guestOf).mockReturnValue({ restart: note("kubelet"), endRestore: note("end") });
   const pool = {
     cluster: () => ({ config: {} }),
@@ -32,7 +35,7 @@ test("a restore stores the records before it restarts a kubelet", async () => {
   const context = { pool, signal, deadline: Infinity, status: () => undefined };
   const member = { name: "kw1", host: "hv1", address: "192.0.2.1" };
   expect(await restartKubeletsAndEndRestore(context, member, [member])).toEqual(new Map());
-  expect(order).toEqual(["cluster", "hosts", "kubelet", "end"]);
+  expect(order).toEqual(["cluster", "hosts", "policy", "kubelet", "end"]);
   expect(oweData).toHaveBeenCalledWith(expect.anything(), owed);
   expect(writeRecoveryRecord).toHaveBeenCalledWith(context, { since: "then", owed: [] });
 });

@@ -20,6 +20,8 @@ import { isK0sUpgradePending } from "../../../../provider/resources/member/upgra
 import { contextOf } from "../context";
 import { EMPTY, RUNNING, address, view } from "../resources/k0sCluster/clusterViews";
 
+jest.mock("../../../../provider/resources/k0sNode/nameHolder");
+
 afterEach(() => jest.restoreAllMocks());
 
 test("a backup is made while a controller has an older minor version than the site", () => {
