@@ -12,7 +12,8 @@
  *
  * If the disk was only cut off, its old cluster can return, and back it up on Saturday. That is a
  * second writer: its snapshot is the newest, but lacks all that the app has written since Friday.
- * The agent refuses such a backup (lines.ts), but older releases have made them.
+ * A rehearsal of `recover` leaves the same facts, but there the earlier volume is the right one. So
+ * each volume gets its backups, and only the user chooses between two that were in use together.
  */
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../contract/claimBackups";
 import { plural } from "../../contract/plural";
@@ -52,13 +53,17 @@ export const snapshotClaimSince = ({ receipt }: ClaimSnapshot): number =>
   Math.max(Date.parse(receipt?.since ?? ""), Date.parse(receipt?.chosen ?? "") || 0);
 
 /** Whether the claim had a later volume when the snapshot was made. One cluster cannot do that. */
-const isOfReplacedVolume = (snapshot: ClaimSnapshot, all: readonly ClaimSnapshot[]): boolean =>
-  all.some(
-    (other) =>
-      other.receipt?.volume !== snapshot.receipt?.volume &&
-      snapshotClaimSince(other) > snapshotClaimSince(snapshot) &&
-      isSnapshotAfter(snapshot, snapshotClaimSince(other)),
-  );
+const isOfReplacedVolume = (snapshot: ClaimSnapshot, other: ClaimSnapshot): boolean =>
+  other.receipt?.volume !== snapshot.receipt?.volume &&
+  snapshotClaimSince(other) > snapshotClaimSince(snapshot) &&
+  isSnapshotAfter(snapshot, snapshotClaimSince(other));
+
+/** Whether two clusters had the claim then. `all`: its snapshots. */
+export const isSnapshotOfTwoWriters = (
+  snapshot: ClaimSnapshot,
+  all: readonly ClaimSnapshot[],
+): boolean =>
+  all.some((other) => isOfReplacedVolume(snapshot, other) || isOfReplacedVolume(other, snapshot));
 
 /** `volume`: undefined for a claim that has none yet. */
 export function divideClaimHistory(
@@ -98,7 +103,7 @@ export function chooseClaimSnapshot(
   if (isDataGone && own.length > 0 && unrestored.length > 0) {
     return { doubt: "its lost volume had replaced another one, and both have backups" };
   }
-  if (unrestored.some((one) => isOfReplacedVolume(one, all))) {
+  if (unrestored.some((one) => isSnapshotOfTwoWriters(one, all))) {
     return { doubt: "two clusters have backed it up, each with its own volume" };
   }
   const snapshot = unrestored.at(-1) ?? (isDataGone ? own.at(-1) : undefined);
@@ -175,7 +180,7 @@ export function describeClaimHistory(history: ClaimHistory, chosen?: ClaimSnapsh
       ? ` (other volume ${volumes.indexOf(receipt.volume) + 1})`
       : " (other volume)";
   const writerNote = (one: ClaimSnapshot): string =>
-    foreign.includes(one) || isOfReplacedVolume(one, all) ? " (second writer)" : "";
+    foreign.includes(one) || isSnapshotOfTwoWriters(one, all) ? " (second writer)" : "";
   return all
     .filter((_, index) => !chosen || Math.abs(index - all.indexOf(chosen)) <= NEIGHBOURS)
     .map(

@@ -3,7 +3,7 @@
  * check all use it. Pure.
  *
  * A PVC is fine if its present volume has a recent, complete backup, and if no other volume has
- * backups that the user has not decided on. history.ts and lines.ts tell the volumes apart.
+ * backups that the user has not decided on. history.ts tells the volumes apart.
  */
 import { z } from "zod";
 import { DAY_MS } from "../../base/wait";
@@ -17,13 +17,13 @@ import {
   formatSnapshotTime,
   isBackupFromFuture,
   isSnapshotAfter,
+  snapshotClaimSince,
   volumeChosenAt,
   volumeDataSince,
 } from "./history";
 import type { ClaimHistory } from "./history";
 import { needsNoBackup } from "./installation";
 import type { InstalledBackups } from "./installation";
-import { findEarlierLine, findLaterLine } from "./lines";
 import { BACKUP_FAULTS, isSnapshotIncomplete } from "./receipts";
 import type { BackupAttempt, StoredSnapshot } from "./receipts";
 import { followClaimRenames } from "./renames";
@@ -44,7 +44,7 @@ export const judgedFault = z.discriminatedUnion("kind", [
     kind: z.literal("attempt"),
     claim,
     result: z.enum(["incomplete", "failed"]),
-    fault: z.enum(BACKUP_FAULTS).optional(),
+    fault: z.enum(BACKUP_FAULTS).optional().catch("error"),
     cause: z.string().optional(),
   }),
   /** It has a new volume. `time`: of the backup to restore. `released`: the volume of that one. */
@@ -58,7 +58,8 @@ export const judgedFault = z.discriminatedUnion("kind", [
     time,
     /** The time of the last complete backup of the present volume. */
     newest: time.optional(),
-    other: z.object({ snapshot: z.string(), time, isLater: z.boolean() }).optional(),
+    /** The last backup of the other volume. A complete one is preferred. */
+    other: z.object({ snapshot: z.string(), time }).optional(),
   }),
   /** It has `volumeMode: Block`. */
   z.object({ kind: z.literal("block"), claim }),
@@ -152,9 +153,7 @@ function joinClaim(
 function judgeClaim(bound: BoundClaim, facts: BackupFacts, now: number): JudgedFault[] {
   const { title, pvc } = bound;
   if (pvc.spec.volumeMode === "Block") return [{ kind: "block", claim: title }];
-  const writer = findSecondWriter(bound, now);
-  // Its backups are refused until the user chooses a line.
-  if (writer?.other?.isLater) return [writer];
+  const writer = findSecondWriter(bound);
   const fault = findReplacedVolume(bound, facts) ?? findFailedAttempt(bound);
   const faults = [writer, fault].filter((one) => one !== undefined);
   const isLate = fault === undefined && isOverdue(bound, facts.settings, now);
@@ -170,18 +169,20 @@ function isOverdue({ volume, newest }: BoundClaim, settings: InstalledBackups, n
   return now > (nextScheduledRun(settings.pvcSchedule, lacksSince) ?? 0) + BACKUP_GRACE_MS;
 }
 
-function findSecondWriter(
-  { title, pvc, volume, attempts, history, newest }: BoundClaim,
-  now: number,
-): (JudgedFault & { kind: "writer" }) | undefined {
-  // A refused attempt has no snapshot, but also shows that the other cluster runs.
+/** `pvc accept` declines all that the other cluster has written until then. */
+function findSecondWriter(bound: BoundClaim): JudgedFault | undefined {
+  const { title, pvc, volume, attempts, history, newest } = bound;
+  // A cluster that was restored from its backup has forgotten the choices since then.
+  const ofReceipts = history.own.map((one) => snapshotClaimSince(one) || 0);
+  const chosenAt = Math.max(volumeChosenAt(volume), ...ofReceipts);
+  // A failed attempt has no snapshot, but also shows that the other cluster runs.
   const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "", storedAs: pvc.metadata });
-  const undeclined = divideClaimHistory(tries, volume).foreign.filter((one) =>
-    isSnapshotAfter(one, volumeChosenAt(volume)),
-  );
-  const other =
-    findLaterLine(pvc, history.all, now) ?? findEarlierLine(undeclined.filter(({ id }) => id));
-  const last = undeclined.at(-1) ?? other;
+  const { foreign } = divideClaimHistory(tries, volume);
+  const undeclined = foreign.filter((one) => isSnapshotAfter(one, chosenAt));
+  const last = undeclined.at(-1);
+  const saved = undeclined.filter(({ id }) => id !== "");
+  const best = saved.findLast((one) => !isSnapshotIncomplete(one)) ?? saved.at(-1);
+  const other = best && { snapshot: best.id, time: best.time };
   return last && { kind: "writer", claim: title, time: last.time, newest, other };
 }
 
@@ -204,8 +205,7 @@ function findFailedAttempt({ title, volume, attempts }: BoundClaim): JudgedFault
   const last = attempts.findLast(({ receipt }) => receipt && (receipt.volume ?? name) === name);
   if (last?.receipt === undefined) return undefined;
   const { result, fault, cause } = last.receipt;
-  const isSettled = fault === "stale" && Date.parse(last.time) < volumeChosenAt(volume);
-  if (result === "complete" || isSettled) return undefined;
+  if (result === "complete") return undefined;
   return { kind: "attempt", claim: title, result, fault, cause };
 }
 

@@ -36,8 +36,6 @@ export const BACKUP_FAULTS = [
   "writer",
   // It uses data that the bucket has lost.
   "damaged",
-  // Refused: another cluster has given the PVC a later volume.
-  "stale",
   "error",
 ] as const;
 export type BackupFault = (typeof BACKUP_FAULTS)[number];

@@ -164,7 +164,7 @@ function keepAttempts(all: readonly BackupAttempt[], retention: BackupRetention)
 
 /**
  * A line has the attempts of one volume. A new one also begins when the user restores or accepts
- * the volume, because history.ts and lines.ts know of that choice only from the receipts.
+ * the volume, because history.ts knows of that choice only from the receipts.
  */
 function splitIntoLines(attempts: readonly BackupAttempt[]): BackupAttempt[][] {
   const lines = new Map<string, BackupAttempt[]>();

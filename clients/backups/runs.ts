@@ -14,7 +14,7 @@ import { DAY_MS } from "../../base/wait";
 import { getOrCreate } from "../../contract/collections";
 import { plural } from "../../contract/plural";
 import { pvcTitle } from "../kube/volumes";
-import { formatSnapshotTime } from "./history";
+import { formatSnapshotTime, isSnapshotOfTwoWriters } from "./history";
 import { isSnapshotIncomplete } from "./receipts";
 import type { ClaimSnapshot } from "./receipts";
 import type { BackedUpClaim } from "./renames";
@@ -40,6 +40,8 @@ export interface BackupRun {
   isInferred: boolean;
   /** How far apart its first and its last moment are. */
   spreadMs: number;
+  /** Another cluster had one of its PVCs too. It is a function, because few runs are asked. */
+  hasSecondWriter: () => boolean;
 }
 
 /** When the PVC had the files of this backup, in milliseconds since the epoch. */
@@ -65,7 +67,12 @@ export function listBackupRuns(claims: readonly BackedUpClaim[], namespace: stri
     // Otherwise, the count says nothing of the PVCs that this namespace had.
     const isCounted = !run.isInferred && snapshots[0]?.storedAs.namespace === namespace;
     const lacksOne = snapshots.length < count || (!isCounted && lacksClaim(run, own));
-    return [{ ...run, isComplete: !lacksOne && snapshots.every(isComplete) }];
+    const hasSecondWriter = (): boolean =>
+      own.some(({ name, snapshots: all }) => {
+        const backup = run.backups.get(name.name);
+        return backup !== undefined && isSnapshotOfTwoWriters(backup, all);
+      });
+    return [{ ...run, isComplete: !lacksOne && snapshots.every(isComplete), hasSecondWriter }];
   };
   return [...groupRecordedRuns(claims, [...names.keys()]), ...inferRuns(names)]
     .flatMap(toRun)
@@ -138,7 +145,9 @@ function inferRuns(names: ReadonlyMap<ClaimSnapshot, string>): ClaimSnapshot[][]
   return runs;
 }
 
-function buildRun(backups: BackupRun["backups"]): Omit<BackupRun, "isComplete"> | undefined {
+function buildRun(
+  backups: BackupRun["backups"],
+): Omit<BackupRun, "isComplete" | "hasSecondWriter"> | undefined {
   const inOrder = [...backups.values()].sort((a, b) => snapshotMoment(a) - snapshotMoment(b));
   const last = inOrder.at(-1);
   if (last === undefined) return undefined;
@@ -206,6 +215,7 @@ export function chooseBackupRun(
     (Date.parse(time) >= period.start ||
       [...backups.values()].every((one) => snapshotMoment(one) < period.end));
   const run = runs.findLast((one) => one.isComplete && isInTime(one));
+  if (run?.hasSecondWriter()) return { doubt: "two clusters have backed it up at that time" };
   if (run !== undefined) return { run };
   return { doubt: `no run${wanted === undefined ? "" : ` at or before ${wanted}`} is complete` };
 }
@@ -237,6 +247,7 @@ function describeRun(run: BackupRun): string {
     ...(contents.length === run.backups.size ? [size] : []),
     run.isComplete ? "complete" : "INCOMPLETE",
     describeRunMoments(run),
+    ...(run.hasSecondWriter() ? ["(two writers)"] : []),
   ].join("  ");
 }
 

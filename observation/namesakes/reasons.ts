@@ -5,7 +5,7 @@ import type { VmReason } from "./verdict";
 export const VM_REASONS: Record<VmReason, string> = {
   owner: "you have said so",
   state: "the state has a later generation",
-  mark: "a recovery has recorded a later generation",
+  mark: "a recovery or its rehearsal has recorded a later generation",
   namesake: "another host has a later generation",
   "other line": "another VM has had that name, and neither has replaced the other",
   "no identity": "disks of an earlier release have no generation",

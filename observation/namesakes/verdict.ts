@@ -74,7 +74,7 @@ export function judgeFoundVms(evidence: VmEvidence): JudgedVm[] {
     const successors = rivals.filter(({ identity }) => isSuccessorOf(identity, vm.identity));
     const verdict =
       askOwner(vm, evidence) ??
-      judgeReplaced(vm, successors, evidence) ??
+      judgeReplaced(vm, successors) ??
       judgeUnreplaced(vm, rivals, evidence);
     return { ...vm, ...verdict, since: findEndSeconds(vm, rivals, evidence) };
   });
@@ -140,15 +140,11 @@ function askOwner({ name, host }: FoundVm, evidence: VmEvidence): Verdict | unde
   return isNamed ? { verdict: "abandoned", reason: "owner" } : undefined;
 }
 
-function judgeReplaced(
-  vm: FoundVm,
-  successors: readonly Rival[],
-  evidence: VmEvidence,
-): Verdict | undefined {
+function judgeReplaced(vm: FoundVm, successors: readonly Rival[]): Verdict | undefined {
   const reason = successors[0]?.source;
   if (reason === undefined) return undefined;
-  // A trial of `recover` on other machines leaves the same marks in the bucket.
-  const mayBeInUse = reason === "mark" && vm.isRunning && isVmInState(vm, evidence);
+  // A rehearsal of `recover` on other machines leaves the same marks in the bucket.
+  const mayBeInUse = reason === "mark" && vm.isLive;
   return { verdict: mayBeInUse ? "doubtful" : "abandoned", reason };
 }
 

@@ -4,11 +4,12 @@
  * A claim gets the newest data of its own line that is within reach, or the plan names that data.
  * A line is a row of volumes, each of which was chosen to follow the previous one. Example:
  *
- *     volume A   on hv2, whose link is cut    backups on Monday, and on Friday after its return
+ *     volume A   on hv2, whose link is cut    a backup on Monday
  *     volume B   restored from Monday         backups on Tuesday and Wednesday
  *
- * B ends the line. So the claim gets B's directory if a disk has it, and otherwise Wednesday. The
- * plan also names Friday. If B had started empty, there would be two lines, and the user chooses.
+ * B ends the line. So the claim gets B's directory if a disk has it, and otherwise Wednesday. If B
+ * had started empty, there would be two lines, and the user chooses. The same holds if A has a
+ * backup of Friday, and B is lost: either hv2 has returned, or B was only a rehearsal.
  *
  * A claim that is owed data keeps that source. Then the backups of each namespace are aligned to
  * one run, and each gets its worker.
@@ -236,13 +237,16 @@ function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimF
 function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | undefined {
   const { facts, volumes, bound, untied } = one;
   if (bound?.doubt !== undefined) return bound.doubt;
-  if (end?.bound !== undefined) return undefined;
+  const withData = volumes.filter(mayHaveData);
+  if (end?.bound !== undefined) {
+    // The cluster's backup can be that of a rehearsal.
+    return !isClusterCurrent(facts) && hasSecondWriter(end, withData) ? "two lines" : undefined;
+  }
   if (facts.unreadVms.length > 0) return "disk not read";
   if (end === undefined) return undefined;
   if (end.boundToOther !== undefined) return "renamed";
   const hasRival = ({ since }: ClaimVolume): boolean =>
     since > end.since && hasBackupAfter(end, since);
-  const withData = volumes.filter(mayHaveData);
   if (hasSecondWriter(end, withData) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
   const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";

@@ -2,13 +2,8 @@
 import { randomBytes } from "node:crypto";
 import { errorWithoutRemedy } from "../../base/errors";
 import type { ClaimOutcome } from "../../clients/backups/agent";
-import { findLaterLine } from "../../clients/backups/lines";
 import type { PlacedClaim } from "../../clients/backups/placement";
-import {
-  claimPathInSnapshot,
-  listClaimSnapshots,
-  readSnapshotTags,
-} from "../../clients/backups/receipts";
+import { claimPathInSnapshot, readSnapshotTags } from "../../clients/backups/receipts";
 import type { ListedSnapshot } from "../../clients/backups/receipts";
 import { getPvc, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc } from "../../clients/kube/volumes";
@@ -58,10 +53,7 @@ export async function backUpTogether(
     const claim = await readIfStillBound(worker, one);
     if (claim !== undefined) parts.push(beginPart(worker, { ...one, claim }, shared));
   }
-  await captureParts(
-    worker,
-    parts.filter(({ captured }) => captured === undefined),
-  );
+  await captureParts(worker, parts);
   const outcomes: ClaimOutcome[] = [];
   for (const part of parts) outcomes.push(...(await endPart(worker, part)));
   return outcomes;
@@ -89,9 +81,7 @@ function beginPart(worker: Worker, target: ClaimToBackUp, shared: AttemptSetting
         () => false,
       ),
   };
-  const snapshots = listClaimSnapshots(target.listed, metadata.name);
-  const isStale = findLaterLine(target.claim, snapshots, Date.now()) !== undefined;
-  return { ...target, settings, captured: isStale ? { fault: "stale" } : undefined };
+  return { ...target, settings };
 }
 
 /** The fields by which clients/backups/history.ts tells the volumes of a PVC apart. */

@@ -8,6 +8,7 @@ import { groupByClaim } from "../../clients/backups/receipts";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { getOrCreate, sum } from "../../contract/collections";
 import { unlessThrown } from "../../contract/errors";
+import { CLUSTER_RESTORED_ANNOTATION } from "../../contract/vmMarks";
 import { backUpTogether } from "./attempt";
 import type { ClaimToBackUp } from "./attempt";
 import { withWorkerLock } from "./lock";
@@ -25,9 +26,10 @@ export async function backUpWorkerClaims(
   withLock: typeof ifWorkerLockIsFree = withWorkerLock,
 ): Promise<ClaimOutcome[]> {
   const outcomes: ClaimOutcome[] = [];
+  const cluster = await identifyCluster(worker);
   for (const { name, own, count } of await listNamespaces(worker)) {
     if (!own.some(select)) continue;
-    const run = createHash("sha256").update(`${key} ${name}`).digest("hex").slice(0, 8);
+    const run = createHash("sha256").update(`${cluster} ${key} ${name}`).digest("hex").slice(0, 8);
     const ofRun = { run, runTime: time, runPvcs: String(count) };
     let work = (): Promise<ClaimOutcome[] | undefined> =>
       whileMarked(markOf(worker, name), () => backUpTogether(worker, own, ofRun));
@@ -39,6 +41,13 @@ export async function backUpWorkerClaims(
     outcomes.push(...((await work()) ?? []));
   }
   return outcomes;
+}
+
+/** Two clusters with one bucket have the same schedule, and must not share a run. */
+async function identifyCluster({ objects }: Worker): Promise<string> {
+  const { uid, annotations } =
+    (await objects.get("/api/v1/namespaces/kube-system"))?.metadata ?? {};
+  return `${uid ?? ""}.${annotations?.[CLUSTER_RESTORED_ANNOTATION] ?? ""}`;
 }
 
 interface NamespaceToBackUp {

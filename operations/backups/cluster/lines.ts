@@ -1,15 +1,13 @@
 /**
  * Tells the backups of the cluster from those of one that a recovery has replaced, and that ran on.
- * After a restore, both have the same CA. Pure.
+ * After a restore, both have the same CA. A rehearsal of `recover` leaves the same facts, so the
+ * owner chooses between two clusters that have run side by side. Pure.
  */
-import { DAY_MS } from "../../../base/wait";
+import { formatSnapshotTime } from "../../../clients/backups/history";
 import type { VmMark } from "../../../contract/vmMarks";
 import { isBackupName } from "../../../observation/backups";
 import { clusterBackupTime } from "../../status/findings/clusterBackups";
 import { refuseRecovery } from "../../terminal/errors";
-
-/** If the replaced cluster has run on for so much longer, the restore may have been a trial. */
-const OUTLIVED_MS = 2 * DAY_MS;
 
 export interface ClusterBackupName {
   /** `20270102T030500Z.tar.gz.age`. Names sort by time. */
@@ -71,12 +69,13 @@ export const clusterBackupSeconds = (name: string): number => madeAt(name) / 100
 
 /**
  * `all` leaves out what abandoned controllers have left on their hosts. `own` also leaves out the
- * backups of replaced clusters in the bucket. Both keep the order of `listed`.
+ * backups of replaced clusters in the bucket, unless a host of the site has them. Each list keeps
+ * the order of `listed`.
  */
 export function separateClusterLines<T extends ClusterBackupName>(
   listed: readonly T[],
   abandoned: readonly AbandonedController[] = [],
-): { all: T[]; own: T[] } {
+): { all: T[]; own: T[]; replaced: T[] } {
   const apart = listed.filter(({ name, host }) =>
     abandoned.some((one) => {
       const made = clusterBackupSeconds(name);
@@ -89,10 +88,9 @@ export function separateClusterLines<T extends ClusterBackupName>(
   const ofSite = all.filter(
     ({ identity, host }) => !identity && !abandoned.some((one) => one.host === host),
   );
-  const replaced = all.filter(
-    (one) => !hasBackup(ofSite, one) && isReplaced(one, clusters, hasBackup(apart, one)),
-  );
-  return { all, own: all.filter((one) => !hasBackup(replaced, one)) };
+  const replaced = all.filter((one) => isReplaced(one, clusters, hasBackup(apart, one)));
+  const own = all.filter((one) => hasBackup(ofSite, one) || !hasBackup(replaced, one));
+  return { all, own, replaced };
 }
 
 /** Leaves out the backups of replaced clusters. `listed`: the newest first. */
@@ -100,20 +98,39 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   listed: readonly T[],
   abandoned: readonly AbandonedController[] = [],
 ): { own: T[]; remarks: string[] } {
-  const { all, own } = separateClusterLines(listed, abandoned);
-  const newest = all[0]?.name ?? "";
-  const newestOwn = own[0]?.name ?? "";
+  const { all, own, replaced } = separateClusterLines(listed, abandoned);
+  refuseTwoClusters(all, replaced);
   // The end of an abandoned controller can be a guess, so the owner learns of its backup too.
-  const apart = listed[0]?.name ?? "";
-  const remarks = apart === newest ? [] : [offerReplacedCluster(apart)];
-  if (newest === newestOwn) return { own, remarks: [...remarks, ...offerLaterCluster(all)] };
-  if (madeAt(newest) - madeAt(newestOwn) > OUTLIVED_MS) {
-    refuseRecovery(
-      "the bucket has backups of two clusters: a restored one, and the one that it has replaced",
-      `For the restored one, add: --backup ${newestOwn}\n  For the other: --backup ${newest}`,
-    );
-  }
-  return { own, remarks: [...remarks, offerReplacedCluster(newest)] };
+  const newest = listed[0]?.name ?? "";
+  const remarks = newest === (own[0]?.name ?? "") ? [] : [offerReplacedCluster(newest)];
+  return { own, remarks: [...remarks, ...offerLaterCluster(own)] };
+}
+
+/** Each recovery or restore makes the choice, so only the backups since the last one count. */
+function refuseTwoClusters(
+  all: readonly ClusterBackupName[],
+  replaced: readonly ClusterBackupName[],
+): void {
+  const clusters = listStoredClusters(all);
+  const lastChoice = Math.max(...clusters.flatMap(({ restored, marked }) => [restored, marked]));
+  const isSince = ({ name }: ClusterBackupName): boolean =>
+    clusterBackupSeconds(name) >= lastChoice;
+  if (!replaced.some(isSince)) return;
+  const offers = clusters.flatMap((cluster) => {
+    const last = all.find(({ identity }) => identity === cluster.identity);
+    if (last === undefined || !isSince(last)) return [];
+    return `For the cluster ${describeOrigin(cluster)}, add: --backup ${last.name}`;
+  });
+  refuseRecovery(
+    "the bucket has backups of two clusters that have run at the same time. Either a recovery " +
+      "was a rehearsal, or the cluster that it has replaced has come back",
+    offers.join("\n  "),
+  );
+}
+
+function describeOrigin({ restored, first }: StoredCluster): string {
+  const time = formatSnapshotTime(new Date(1000 * (restored || first)).toISOString());
+  return restored > 0 ? `that was restored at ${time}` : `that has had backups since ${time}`;
 }
 
 const offerReplacedCluster = (backup: string): string =>

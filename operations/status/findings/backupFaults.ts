@@ -14,7 +14,7 @@ import { claimsSubcommand } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault } from "./finding";
 import type { StackFinding } from "./finding";
 import { explainPathsInMemory } from "./hostPaths";
-import { explainSecondWriter, explainTwoLines } from "./twoLines";
+import { SWITCH_OFF_SECOND_CLUSTER, explainSecondWriter } from "./twoLines";
 
 export const BACKUP_CHECK = "check of the backups";
 const CLUSTER = "backup of the cluster";
@@ -34,7 +34,7 @@ type AttemptResult = Pick<BackupReceipt, "result" | "fault" | "cause">;
 /** Explains an attempt that is not complete. `claim`: NAMESPACE/NAME. */
 export function explainBackupFault(claim: string, attempt: AttemptResult): FaultAndRemedy {
   const { result, cause } = attempt;
-  const [meaning, ...remedy] = describeAttempt(claim, attempt);
+  const [meaning, ...remedy] = describeAttempt(attempt);
   const verdict = result === "failed" ? "has failed" : "is incomplete";
   const what = [`The last backup of ${claim} ${verdict}.`, meaning, cause];
   const repeat = `To back it up again: ${claimsSubcommand("backup", [claim])}`;
@@ -42,7 +42,7 @@ export function explainBackupFault(claim: string, attempt: AttemptResult): Fault
 }
 
 /** What the fault means, and then the lines of its remedy. K8up's receipts name no fault. */
-function describeAttempt(claim: string, { result, fault, cause = "" }: AttemptResult): string[] {
+function describeAttempt({ result, fault, cause = "" }: AttemptResult): string[] {
   const torn = "Its files are not of one moment, so a database in it may be corrupt";
   switch (fault ?? (result === "failed" ? "error" : "unreadable")) {
     case "unreadable":
@@ -81,13 +81,6 @@ function describeAttempt(claim: string, { result, fault, cause = "" }: AttemptRe
       ];
     case "damaged":
       return ["It cannot be read back, because it shares data with a damaged backup.", REPAIR];
-    case "stale":
-      return [
-        "Another cluster has given this PVC a later volume, so its data here may be stale.",
-        "If both clusters run, switch one off.",
-        `For the command that takes the later data: ${ownCommand("status")}`,
-        `To keep the present data: ${claimsSubcommand("accept", [claim])}`,
-      ];
     case "error":
       return ["", adviseOnBucket(cause)];
   }
@@ -136,9 +129,7 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         "If you no longer need it, delete the PVC.",
       );
     case "writer":
-      return fault.other === undefined
-        ? explainSecondWriter(fault.claim, fault.time)
-        : explainTwoLines(fault.claim, fault.newest, fault.other);
+      return explainSecondWriter(fault);
     case "block":
       return asFault(
         "backup",
@@ -160,7 +151,7 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         CLUSTER,
         "A second cluster sends its backups to the bucket of this one: its last backup is of " +
           formatSnapshotTime(fault.time),
-        "Switch it off. It may run on a host that a recovery has given up.",
+        SWITCH_OFF_SECOND_CLUSTER,
         AGAIN,
       );
     case "member":

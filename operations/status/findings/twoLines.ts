@@ -1,61 +1,33 @@
-/** The findings for a PVC that two clusters back up, each with its own volume. Pure. */
+/** The finding for a PVC that two clusters back up, each with its own volume. Pure. */
 import { formatSnapshotTime } from "../../../clients/backups/history";
-import type { OtherLine } from "../../../clients/backups/lines";
+import type { JudgedFault } from "../../../clients/backups/judge";
 import { claimsSubcommand } from "./claimRows";
 import { asFault } from "./finding";
 import type { StackFinding } from "./finding";
 
-const SWITCH_OFF = "Switch that cluster off. It may run on a host that a recovery has given up.";
+export const SWITCH_OFF_SECOND_CLUSTER =
+  "Switch it off. It may be a rehearsal of recover, or run on a host that a recovery has given up.";
 
 const lastBackup = (time: string | undefined): string =>
   time === undefined ? "no complete backup" : `last backed up ${formatSnapshotTime(time)}`;
 
-/** `newest`: the time of the last complete backup of the present volume. */
-export function explainTwoLines(
-  claim: string,
-  newest: string | undefined,
-  { snapshot, time, isLater }: OtherLine,
-): StackFinding {
-  const restore = claimsSubcommand("restore", [claim, "--snapshot", snapshot.slice(0, 8)]);
-  const accept = claimsSubcommand("accept", [claim]);
-  if (isLater) {
-    return asFault(
-      "data",
-      `data of ${claim}`,
-      [
-        `${claim} may have stale data: another cluster has a later volume.`,
-        `The present volume (earlier): ${lastBackup(newest)}`,
-        `The other volume (later): ${lastBackup(time)}`,
-      ].join("\n"),
-      "If both clusters run, switch one off. Then choose, so that backups go on.",
-      `To take the later data:\n${restore}`,
-      `To keep the present data instead:\n${accept}`,
-    );
-  }
+export function explainSecondWriter(fault: JudgedFault & { kind: "writer" }): StackFinding {
+  const { claim, time, newest, other } = fault;
+  const ofOther = other ? lastBackup(other.time) : `last attempt ${formatSnapshotTime(time)}`;
   return asFault(
-    "backup",
-    `backups of ${claim}`,
+    "data",
+    `data of ${claim}`,
     [
       `A second cluster backs up another volume as ${claim}:`,
-      `The present volume (later): ${lastBackup(newest)}`,
-      `The other volume (earlier): ${lastBackup(time)}`,
+      `The present volume: ${lastBackup(newest)}`,
+      `The other volume: ${ofOther}`,
       "Its backups do not count here, but may have writes that this cluster lacks.",
     ].join("\n"),
-    SWITCH_OFF,
-    `Then, to keep the present data:\n${accept}`,
-    `To take the other data instead:\n${restore}`,
+    SWITCH_OFF_SECOND_CLUSTER,
+    `Then, to keep the present data:\n${claimsSubcommand("accept", [claim])}`,
+    other === undefined
+      ? `To see all backups:\n${claimsSubcommand("list", [claim])}`
+      : "To take the other data instead:\n" +
+          claimsSubcommand("restore", [claim, "--snapshot", other.snapshot.slice(0, 8)]),
   );
 }
-
-/** For a second cluster of which no backup can be named. `time`: that of its last attempt. */
-export const explainSecondWriter = (claim: string, time: string): StackFinding =>
-  asFault(
-    "backup",
-    `backups of ${claim}`,
-    `A second cluster backs up another volume as ${claim}: ` +
-      `its last attempt is of ${formatSnapshotTime(time)}\n` +
-      "That volume does not count here, but may have writes that this cluster lacks.",
-    SWITCH_OFF,
-    `To see all backups: ${claimsSubcommand("list", [claim])}`,
-    `Then, to keep the present data: ${claimsSubcommand("accept", [claim])}`,
-  );

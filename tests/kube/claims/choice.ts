@@ -1,4 +1,4 @@
-/** Which backup a restore takes, and which volume may be backed up. */
+/** Which backup a restore takes, also if two clusters have made some. */
 import { join } from "node:path";
 import { z } from "zod";
 import { pause } from "../../../base/wait";
@@ -24,7 +24,7 @@ function backUpAsOtherCluster(space: BackupNamespace, since: Date, text: string)
 }
 
 /** The claim `data` has Monday's row, and a later line has Tuesday's. */
-async function createStale(name: string): Promise<BackupNamespace> {
+async function createRehearsed(name: string): Promise<BackupNamespace> {
   const space = await BackupNamespace.create(name);
   await space.addClaim("data", { db: "monday" });
   await space.backUp();
@@ -107,27 +107,26 @@ export function testChoiceOfSnapshot() {
     expect(await space.read("data")).toEqual({ db: "tuesday" });
   });
 
-  test.concurrent("a stale volume gets no backup until it is accepted", async () => {
-    const space = await createStale("stale-kept");
-    await space.addClaim("other", { db: "other" });
-    const text = await space.backUp(1);
-    expect(text).toMatch(/stale-kept\/other is backed up[^]*may be stale/);
-    expect(snapshotIds(await space.run("pvc list stale-kept/data"))).toHaveLength(2);
-    await space.follow(text, "pvc accept");
-    await space.follow(text, "pvc backup");
+  test.concurrent("after a rehearsal, the real volume gets its backups", async () => {
+    const space = await createRehearsed("rehearsed");
+    await space.write("data", { db: "real" });
+    await space.backUp();
+    expect(snapshotIds(await space.run("pvc list rehearsed/data"))).toHaveLength(3);
+    expect(await space.run("pvc restore rehearsed --to 2999-01-01", 1)).toContain("two clusters");
+    await space.follow(await space.findings(), "pvc accept");
     expect(await space.findings()).toBe("");
+    await space.lose("data");
+    await space.restore("data");
+    expect(await space.read("data")).toEqual({ db: "real" });
   });
 
-  test.concurrent(
-    "a stale volume gets backups again after a restore of the later one",
-    async () => {
-      const space = await createStale("stale-left");
-      await space.follow(await space.findings(), "pvc restore", " --yes");
-      expect(await space.read("data")).toEqual({ db: "tuesday" });
-      await space.backUp();
-      expect(await space.findings()).toBe("");
-    },
-  );
+  test.concurrent("the owner can take the data of the other cluster", async () => {
+    const space = await createRehearsed("other-taken");
+    await space.follow(await space.findings(), "pvc restore", " --yes");
+    expect(await space.read("data")).toEqual({ db: "tuesday" });
+    await space.backUp();
+    expect(await space.findings()).toBe("");
+  });
 
   test.concurrent("any PVC can get the backup of any other, also of a deleted one", async () => {
     const old = await BackupNamespace.create("old-name");

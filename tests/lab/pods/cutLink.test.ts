@@ -10,7 +10,7 @@ import { run } from "../../../support/command";
 import { expectScreen } from "../../screens";
 import { soakDescribe } from "../../selection";
 import { each, kubectl } from "../cluster";
-import { execute, expectNoChanges, ok, on, program, resultOf, startCli, until, up } from "../lab";
+import { execute, expectNoChanges, ok, on, program, startCli, until, up } from "../lab";
 import { RECOVER, cutLink, joinLink, killHost, reinstallHosts } from "../losses";
 import { keepOldVmsOff, rescueFiles } from "../returnedHost";
 import { EVERY_MINUTE, PodSite, RUN_TIMER, callApp, manifests } from "./podSite";
@@ -86,6 +86,12 @@ soakDescribe("a cut link", () => {
     await ok(program("pvc", "backup"));
   });
 
+  test("the new kw2 holds its name", async () => {
+    const nodes = await kubectl("kc1", "get nodes -l pulumi-microvm/generation=1 -o name");
+    expect(nodes).toBe("node/kw2");
+    await kubectl("kc1", "get validatingadmissionpolicybinding pulumi-microvm-replaced-workers");
+  });
+
   test("purge erases a directory without a volume", async () => {
     const name = "pvc-00000000-0000-0000-0000-000000000001";
     await on("kw1", `mkdir -p /var/a/b/c/${name}/files`);
@@ -93,7 +99,7 @@ soakDescribe("a cut link", () => {
     expect(await on("kw1", "ls /var/a/b/c")).toBe("");
   });
 
-  test("the old cluster returns, and tries to make the newest backups", async () => {
+  test("the old cluster returns, and makes the newest backups", async () => {
     // Otherwise, chance would decide which of two VMs gets a packet.
     await cutLink("hv1");
     await joinLink("hv2");
@@ -118,7 +124,10 @@ soakDescribe("a cut link", () => {
     }
     const [finding = ""] = /^fault A second .* shop\/data:[^]*?\n\n/m.exec(status.stdout) ?? [];
     expect(finding).toContain("pvc accept shop/data");
-    expect(finding).toMatch(/its last attempt is of/);
+    expect(finding).toMatch(/The other volume: last backed up/);
+    const claims = [...status.stdout.matchAll(/another volume as (\S+):/g)].map(([, one]) => one);
+    await ok(program("pvc", "accept", ...claims));
+    await ok(program("backup"));
   });
 
   test("the last writes come out of the old host while its VMs stay off", async () => {
@@ -134,8 +143,10 @@ soakDescribe("a cut link", () => {
     await reinstallHosts("hv2");
     const vms = each(["kc1", "kw1", "kw2"], "hypervisor", "hv2");
     await site.set({ "hypervisors.hv1.forget": true, ...vms });
-    const text = await resultOf(...RECOVER);
-    expect(text).toContain("Passed over: newer backups of a cluster that a restore had replaced");
+    const refused = await program(...RECOVER);
+    expect(refused).toMatchObject({ code: 3, text: expect.stringContaining("two clusters") });
+    const [, backup = ""] = /was restored at[^]*?--backup\s+(\S+)/.exec(refused.text) ?? [];
+    await ok(program(...RECOVER, "--backup", backup));
     expect(await callApp(SHOP)).toBe("apples figs");
     expect(await inNotes("cat /data/text")).toBe("only copy");
     await expectNoChanges();

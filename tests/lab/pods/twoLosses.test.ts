@@ -170,7 +170,9 @@ soakDescribe("two losses", () => {
       code: 3,
       text: expect.stringMatching(/a\s+later\s+generation/),
     });
-    await keepOldVmsOff("hv2", refused.text);
+    // The bucket alone cannot tell a recovery from its rehearsal.
+    expect(refused.text).toContain("--keep kc1 kw1 kw2");
+    await keepOldVmsOff("hv2", await failing(program(...RECOVER, "--abandon", ...VMS)));
     await prepareStack();
     expect(await failing(program("up", "--yes", "--take-over"))).toMatch(REPLACED);
     await expectPlainUpRefused("hv2", REPLACED);

@@ -1,6 +1,10 @@
 /** The faults that the judge finds in a bucket, and the commands that their findings print. */
 import type { InstalledBackups } from "../../../../clients/backups/installation";
-import { judgeClaimBackups, judgeClusterBackup } from "../../../../clients/backups/judge";
+import {
+  judgeClaimBackups,
+  judgeClusterBackup,
+  judgedFault,
+} from "../../../../clients/backups/judge";
 import { BACKUP_FAULTS } from "../../../../clients/backups/receipts";
 import {
   CLAIM_ACCEPTED,
@@ -129,7 +133,7 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
       ["writer"],
     ],
     [
-      "a second writer that is refused",
+      "a second writer whose backups fail",
       { backups: [{ age: 1 }, { age: 1, ...OLD, result: "failed" }], annotations: accepted(50) },
       ["writer"],
     ],
@@ -147,29 +151,23 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
     expect((await judge(given, form)).faults.map(({ kind }) => kind)).toEqual(kinds);
   });
 
-  /** The last column: the age of the other line's backup to offer, and whether it is later. */
-  test.each<[string, Backup[], Case, [number, boolean] | undefined]>([
-    ["a later volume", [{ age: 60 }, { age: 5, ...LATER }], {}, [5, true]],
-    ["a newer stale backup", [{ age: 5, ...LATER }, { age: 1 }], {}, [5, true]],
+  /** The last column: the age of the other volume's backup to offer. */
+  test.each<[string, Backup[], Case, number | undefined]>([
+    ["a later volume", [{ age: 6 }, { age: 5, ...LATER }], {}, 5],
+    ["a newer backup of its own", [{ age: 5, ...LATER }, { age: 1 }], {}, 5],
     [
       "a later volume whose last backup is incomplete",
       [{ age: 6 }, { age: 5, ...LATER }, { age: 4, ...LATER, result: "incomplete" }],
       {},
-      [5, true],
-    ],
-    [
-      "two later volumes",
-      [{ age: 6 }, { age: 5, volume: volumeName(4), since: ago(6) }, { age: 4, ...LATER }],
-      {},
-      [5, true],
+      5,
     ],
     ["a declined volume", [{ age: 5, ...LATER }], { annotations: accepted(3) }, undefined],
-    ["one more backup of that", [{ age: 2, ...LATER }], { annotations: accepted(3) }, [2, false]],
+    ["one more backup of that", [{ age: 2, ...LATER }], { annotations: accepted(3) }, 2],
     [
       "an earlier volume that its cluster has accepted since",
-      [{ age: 20 }, { age: 5, ...OLD, chosen: ago(6) }],
+      [{ age: 7 }, { age: 5, ...OLD, chosen: ago(6) }],
       { age: 30 },
-      [5, true],
+      5,
     ],
     [
       "a choice that only the receipts remember",
@@ -178,7 +176,7 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
         { age: 2, chosen: ago(3) },
       ],
       {},
-      [5, false],
+      undefined,
     ],
     [
       "a volume of the future",
@@ -186,10 +184,14 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
       {},
       undefined,
     ],
-  ])("the other line of a PVC with %s", async (_, backups, more, expected) => {
+  ])("the other line of a PVC with %s", async (_, backups, more, age) => {
     const { faults } = await judge({ backups, ...more }, form);
-    const other = expected && { time: ago(expected[0]), isLater: expected[1] };
-    expect(faults).toMatchObject(other ? [{ kind: "writer", other }] : []);
+    expect(faults).toMatchObject(age ? [{ kind: "writer", other: { time: ago(age) } }] : []);
+  });
+
+  test("a rehearsal hides no other fault", async () => {
+    const { faults } = await judge({ backups: [{ age: 60 }, { age: 5, ...LATER }] }, form);
+    expect(faults.map(({ kind }) => kind)).toEqual(["writer", "overdue"]);
   });
 });
 
@@ -202,10 +204,9 @@ test("an attempt without a receipt is no backup, and no failure", async () => {
   expect(failed.faults).toMatchObject([{ kind: "attempt" }]);
 });
 
-test("a refusal for stale data ends with the user's choice", async () => {
-  const backups: Backup[] = [{ age: 2, result: "failed", fault: "stale" }];
-  expect((await judge({ backups, annotations: accepted(3) })).text).toContain("may be stale");
-  expect((await judge({ backups, annotations: accepted(1) })).faults).toEqual([]);
+test("a fault that only an earlier release knows still opens", () => {
+  const stored = { kind: "attempt", claim: "shop/data", result: "failed", fault: "stale" };
+  expect(judgedFault.parse(stored)).toMatchObject({ fault: "error" });
 });
 
 test("a finding has the fault and the cause of the receipt", async () => {

@@ -188,3 +188,20 @@ describe("after a rename", () => {
     });
   });
 });
+
+test("a time does not choose between the runs of two clusters", () => {
+  const ofCluster = (volume: string, since: string, day: number) =>
+    inRun("shop/db", day, "02:01", { volume, since, runPvcs: "1" });
+  const runs = listRuns([
+    ...ofCluster("real", at(1, "00:00"), 1),
+    ...ofCluster("rehearsal", at(2, "00:00"), 2),
+    ...ofCluster("real", at(1, "00:00"), 3),
+  ]);
+  expect(chooseBackupRun(runs, "2027-01-01")).toEqual({ run: runs[0] });
+  for (const day of ["2027-01-02", "2027-01-03"]) {
+    expect(chooseBackupRun(runs, day)).toEqual({ doubt: expect.stringContaining("two clusters") });
+  }
+  expect(chooseBackupRun(runs, "3abc")).toEqual({ run: runs[2] });
+  const marked = describeBackupRuns(runs).map((line) => line.includes("two writers"));
+  expect(marked).toEqual([false, true, true]);
+});

@@ -2,7 +2,10 @@
 import type { ClaimFacts } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeClaimFate, describeUnusedData } from "../../../../operations/recover/claimText";
-import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
+import {
+  chooseClusterLine,
+  separateClusterLines,
+} from "../../../../operations/backups/cluster/lines";
 import { refuseUnreadWorkers } from "../../../../operations/recover/refusals";
 import type { BackupReceipt, ClaimSnapshot } from "../../../../clients/backups/receipts";
 import type { DataSource } from "../../../../contract/owedData";
@@ -129,8 +132,18 @@ test.each<[string, Partial<ClaimFacts>, object]>([
   ],
   ["has lost only that one", { ...RESTORED, ...volume("present") }, { doubt: "newer volume lost" }],
   [
-    "an abandoned cluster has backed up last",
+    "the cluster's backup may know from a rehearsal",
     { ...SPLIT, ...volume("gone", 4, CHOSEN) },
+    { doubt: "two lines", other: { snapshots: [{ id: "day-6" }, { id: "day-5" }] } },
+  ],
+  [
+    "the owner has accepted since the other cluster's last backup",
+    { ...SPLIT, ...volume("gone", 4, { ...CHOSEN, since: dayOf(7) }) },
+    { snapshot: { id: "day-5" } },
+  ],
+  [
+    "an abandoned cluster has backed up last, while its own cluster runs",
+    { ...SPLIT, ...volume("gone", 4, CHOSEN), cluster: { state: "running" } },
     { snapshot: { id: "day-5" }, other: { snapshots: [{ id: "day-6" }] } },
   ],
   [
@@ -138,6 +151,7 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     {
       ...backups(backup(2, 1), backup(6, 1)),
       ...volume("gone", 4, { ...CHOSEN, restoredFrom: "day-2" }),
+      cluster: { state: "running" },
     },
     { snapshot: { id: "day-2" } },
   ],
@@ -359,17 +373,32 @@ test.each([
   ];
   const backup = { name: `${day}T000000Z`, identity };
   const all = [backup, ...others].sort((a, b) => b.name.localeCompare(a.name));
-  expect(chooseClusterLine(all).own.includes(backup)).toBe(!isPassedOver);
+  expect(separateClusterLines(all).own.includes(backup)).toBe(!isPassedOver);
 });
 
-test("the user chooses if the replaced cluster has long outlived the restored one", () => {
-  const trial = { name: "20270105T000000Z", identity: `uid.${dayOf(4) / 1000}` };
-  const after = (name: string) => chooseClusterLine([{ name, identity: "uid" }, trial]);
-  expect(after("20270106T000000Z")).toMatchObject({
-    own: [trial],
-    remarks: [expect.stringContaining("--backup")],
+describe("after a restore on day 4", () => {
+  const restoredOn = (day: number) => `uid.${dayOf(day) / 1000}`;
+  const made = (day: number, identity?: string) => ({ name: `2027010${day}T000000Z`, identity });
+  const restored = made(6, restoredOn(4));
+
+  test.each([
+    ["the newest backup", [made(7, "uid"), restored]],
+    ["an older backup, because the rehearsal still runs", [restored, made(5, "uid")]],
+    ["one that a host of the site has too", [restored, made(5), made(5, "uid")]],
+  ])("the owner chooses if the first cluster has made %s", (_, listed) => {
+    const real = listed.find(({ identity }) => identity === "uid")?.name ?? "";
+    const offers = [`since .*--backup ${real}`, `restored at .*--backup ${restored.name}`];
+    for (const offer of offers) {
+      const remedy = expect.stringMatching(offer);
+      expect(() => chooseClusterLine(listed)).toThrow(expect.objectContaining({ remedy }));
+    }
   });
-  expect(() => after("20270301T000000Z")).toThrow("two clusters");
+
+  test("a later restore has made that choice", () => {
+    const last = made(9, restoredOn(8));
+    const listed = [last, made(7, "uid"), restored];
+    expect(chooseClusterLine(listed)).toMatchObject({ own: [last, restored], remarks: [] });
+  });
 });
 
 test("a stopped worker that may have a claim's directory is refused", () => {

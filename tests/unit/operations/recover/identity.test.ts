@@ -10,6 +10,7 @@ import {
 import type { VmIdentity } from "../../../../contract/vmMarks";
 import {
   chooseClusterLine,
+  separateClusterLines,
   findAbandonedPeriod,
 } from "../../../../operations/backups/cluster/lines";
 import {
@@ -205,7 +206,9 @@ test("a doubt offers both ways, and a live abandoned VM is stopped first", () =>
   expect(refusalOf({ vm: { isKeptOff: true }, choices: { keep: ["kw1"] } })).toMatch(
     /recover --keep kw1 --abandon kc1\n[^]*recover --keep kw1 kc1$/,
   );
-  expect(refusalOf({ marks: MARKS, vm: { isLive: true } })).toMatch(
+  // The marks can be those of a rehearsal, also if the state is lost.
+  expect(refusalOf({ marks: MARKS, vm: RUNNING })).toMatch(/cannot tell.*rehearsal[^]*--keep kc1/);
+  expect(refusalOf({ state: ["hv2", SECOND], vm: { isLive: true } })).toMatch(
     /keep-off hv1 kc1 kw1\n[^]*recover --keep kc1 kw1$/,
   );
   expect(refusalOf({ choices: { keep: ["kw9"] } })).toContain("no host has kw9");
@@ -267,9 +270,9 @@ test("the advice for a silent host keeps the disks of a forgotten one", () => {
 test("the later backups of an abandoned cluster are passed over, also on its host", () => {
   const all = [onHost(16), onHost(12), { name: backupOf(12), identity: "uid" }, ...UNMARKED];
   const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
-  expect(chooseClusterLine(all, abandoned).own).toEqual(UNMARKED);
+  expect(separateClusterLines(all, abandoned).own).toEqual(UNMARKED);
   // The site has used the host again, and has copied a backup there.
-  expect(chooseClusterLine([onHost(18), ...all], abandoned).own[0]).toEqual(onHost(18));
+  expect(separateClusterLines([onHost(18), ...all], abandoned).own[0]).toEqual(onHost(18));
 });
 
 test("a backup that only the host of an abandoned controller has is named", () => {
@@ -319,7 +322,7 @@ test("a VM of an earlier release ends at the latest mark, if its host has lost i
 
 test("a new cluster replaces the one that was there first, but not a later one", () => {
   const successor = { ...made("new", 11), marks: MARKS };
-  expect(chooseClusterLine([made("old", 12), successor, made("old", 2)]).own[0]).toBe(successor);
+  expect(separateClusterLines([made("old", 12), successor, made("old", 2)]).own[0]).toBe(successor);
   expect(chooseClusterLine([made("later", 12), successor]).own[0]).toEqual(made("later", 12));
 });
 
@@ -328,9 +331,9 @@ test("the host of an abandoned controller vouches for no backup", () => {
   const abandonedSince = (number: number) => [
     { host: "hv1", since: day(number), lastWrite: day(16) },
   ];
-  expect(chooseClusterLine([...both, ...UNMARKED], abandonedSince(15)).own).toEqual(UNMARKED);
+  expect(separateClusterLines([...both, ...UNMARKED], abandonedSince(15)).own).toEqual(UNMARKED);
   const successor = { ...made("new", 11), marks: MARKS };
-  expect(chooseClusterLine([...both, successor], abandonedSince(10)).own).toEqual([successor]);
+  expect(separateClusterLines([...both, successor], abandonedSince(10)).own).toEqual([successor]);
 });
 
 test("a new cluster without marks is named beside later backups of the former one", () => {

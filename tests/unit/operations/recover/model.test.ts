@@ -9,7 +9,7 @@ import { leaveOutAbandonedVms } from "../../../../operations/recover/losses";
 import { listPlannedData } from "../../../../operations/recover/plannedData";
 import { SOAK } from "../../../selection";
 import { DROPS_SOURCE, MIXES_RUNS, RUNS_EMPTY } from "./model/appRules";
-import { LEAVES_BACKUP, LEAVES_DIRECTORY } from "./model/claimRule";
+import { LEAVES_BACKUP, LEAVES_DIRECTORY, TAKES_REHEARSAL } from "./model/claimRule";
 import { History } from "./model/history";
 import { newCounts } from "./model/recovery";
 import type { Decisions, Report } from "./model/recovery";
@@ -35,11 +35,12 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
     if (faults.length > 0) throw new Error([`history ${index}`, ...log, ...faults].join("\n"));
   }
   expect(counts.setAside).toBeGreaterThan(counts.recoveries / 10);
-  expect(counts.asked).toBeLessThan(counts.recoveries / 10);
+  expect(counts.asked).toBeLessThan(counts.recoveries / 8);
   expect(counts.misled).toBeLessThan(counts.recoveries / 100);
   expect(counts.owed).toBeGreaterThan(counts.recoveries / 20);
   expect(counts.pairs).toBeGreaterThan(counts.recoveries / 20);
-  expect(counts.named).toBeLessThan(counts.given / 5);
+  expect(counts.rehearsals).toBeGreaterThan(counts.recoveries / 100);
+  expect(counts.named).toBeLessThan(counts.given / 3);
 }, 3_600_000);
 
 // Rare ones: backups of abandoned controllers, marks of earlier releases, and a second loss during
@@ -94,6 +95,7 @@ test.each<[string, Partial<Decisions>, string]>([
   ],
   ["compares the times of files", { survey: comparesTimes }, SETS_SURVIVOR_ASIDE],
   ["restores the newest snapshot of any line", { planClaims: takesNewestSnapshot }, LEAVES_BACKUP],
+  ["takes the newer backups of a rehearsal", { planClaims: takesNewestSnapshot }, TAKES_REHEARSAL],
   ["never adopts a surviving directory", { planClaims: neverAdopts }, LEAVES_DIRECTORY],
   ["restores the newest snapshot of each claim", { planClaims: takesNewestSnapshot }, MIXES_RUNS],
   ["lets an undecided claim start", { planData: holdsOnlyDecided }, RUNS_EMPTY],

@@ -90,7 +90,8 @@ test.each([1, 3, 5])("backups from before a restore are not offered: volume %i",
 
 test("the backups of second writers take one line", () => {
   const snapshots = backups(...RESTORED_TWICE, backup(7, 1), backup(8, 3, true));
-  expect(claimLines({ volumes: [bound("shop/data", "gone", 5)], snapshots })).toBe(`
+  const cluster = { state: "running" } as const;
+  expect(claimLines({ cluster, volumes: [bound("shop/data", "gone", 5)], snapshots })).toBe(`
   shop/data    from the backup of 2027-01-06 00:00 UTC
 After the recovery, you can choose other data:
   shop/data has other backups up to 2027-01-08 00:00 UTC: pulumi-microvm pvc list shop/data`);

@@ -8,11 +8,14 @@ import type { PlannedData } from "../../../../../contract/recovery";
 import type { ClaimFacts, PlannedClaim } from "../../../../../operations/recover/claimFacts";
 import { describeClaimFate, describeUnusedData } from "../../../../../operations/recover/claimText";
 import type { Report } from "./recovery";
+import { REHEARSED } from "./rehearsal";
 import { namespaceOf } from "./world";
 import type { World } from "./world";
 
 export const LEAVES_BACKUP = "does not restore the backup that the facts show";
 export const LEAVES_DIRECTORY = "does not take the directory that the facts show";
+
+export const TAKES_REHEARSAL = "gives a claim the data of a rehearsal";
 
 export interface Case {
   world: World;
@@ -59,10 +62,20 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
 
   let named: string | undefined;
   const lines = [...(world.owed.get(claim)?.values() ?? [])];
+  const isRehearsed = copies.find(({ id }) => id === source)?.volume.startsWith(REHEARSED);
+  const hasData = copies.some(
+    ({ volume, writes }) => world.owed.get(claim)?.has(volume) && writes.length > 0,
+  );
+  // The owner has begun that restore.
+  const wasOwed = one.facts.owed.some((owed) => JSON.stringify(owed.source).includes(source));
+  if (isRehearsed && hasData && !wasOwed) {
+    report.faults.push(TAKES_REHEARSAL);
+    report.log.push(describeCase(claim, [], one));
+  }
   for (const seen of lines) {
     const newest = seen.findLast((write) => copies.some(({ writes }) => writes.includes(write)));
     if (newest === undefined) continue;
-    report.counts[result.includes(newest) ? "given" : "named"]++;
+    if (!world.rehearsal) report.counts[result.includes(newest) ? "given" : "named"]++;
     if (result.includes(newest)) continue;
     const holders = copies.filter(({ writes }) => writes.includes(newest));
     // An app that has written to two volumes has two real lines.
@@ -202,10 +215,10 @@ function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
   // A volume that nobody has chosen began empty. It is a second line beside that data, or beside
   // what an open recovery is to give the claim.
   if (!last.isChosen) return undefined;
-  if (last.volume === bound?.name) return last.volume;
+  if (last.volume === bound?.name && (isCurrent || bound.data !== "gone")) return last.volume;
   if (facts.directories.some(({ volume }) => volume === last.volume)) return last.volume;
-  // The last volume is lost, and no cluster vouches for it. It may be that of a trial elsewhere, if
-  // an earlier one has a later backup, or is on a disk, which does not tell when it was last used.
+  // The last volume is lost, and no running cluster vouches for it. It may be that of a rehearsal,
+  // if an earlier one has a later backup, or is on a disk, which does not tell its last use.
   const hasLaterBackup = snapshots.some(
     ({ receipt, time }) => receipt?.volume !== last.volume && Date.parse(time) > last.since,
   );

@@ -2,6 +2,7 @@
 import { Dice } from "./dice";
 import { Recovery } from "./recovery";
 import type { Decisions, Report } from "./recovery";
+import { rehearseRecovery } from "./rehearsal";
 import { ENDINGS } from "./repository";
 import type { Ending } from "./repository";
 import { CLAIMS, NODES, World, listVms } from "./world";
@@ -56,6 +57,12 @@ export class History {
       ["old VMs run", lost ? 4 : 0, () => lost && this.letOldVmsRun(lost, claim)],
       ["old VMs are stopped", lost?.isReachable ? 2 : 0, () => lost && this.stopOldVms(lost)],
       ["a host is installed again", lost && !isOpen ? 0.5 : 0, () => lost && this.addHost(lost)],
+      [
+        "rehearsal",
+        world.cluster.backups === "agent" && !isOpen ? 0.6 : 0,
+        () => this.rehearse(claim),
+      ],
+      ["the rehearsal runs on", world.rehearsal ? 3 : 0, () => this.letRehearsalRun(claim)],
       ["five days pass", 1, () => world.tick(5 * 24 * 60)],
       ["files are copied", 1, () => world.copyFiles(dice.pick(world.hosts), dice.chance(0.5))],
       ["loss", 3, () => this.loseHosts()],
@@ -152,6 +159,26 @@ export class History {
     world.write(claim, machines);
     if (host.isReachable) world.backUpClaims(machines);
     if (dice.chance(0.5)) world.backUpCluster(machines);
+  }
+
+  /** Until the site's next backups, no fact could tell it from a recovery. */
+  private rehearse(claim: string) {
+    const { world } = this;
+    const machines = rehearseRecovery(world);
+    if (machines === undefined) return;
+    world.rehearsal = machines;
+    this.report.counts.rehearsals++;
+    this.letRehearsalRun(claim);
+    world.backUpClaims();
+    const uploaded = world.bucket.length;
+    while (world.bucket.length === uploaded) world.backUpCluster();
+  }
+
+  private letRehearsalRun(claim: string) {
+    const { world } = this;
+    world.write(claim, world.rehearsal);
+    world.backUpClaims(world.rehearsal);
+    world.backUpCluster(world.rehearsal);
   }
 
   private stopOldVms(host: Host) {

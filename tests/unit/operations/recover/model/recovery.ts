@@ -61,12 +61,13 @@ export const newCounts = () => ({
   setAside: 0,
   /** Recoveries that no fact could keep from taking an abandoned VM. */
   misled: 0,
-  /** Claims that got their newest data, and those for which the plan only named it. */
+  /** Before a rehearsal: claims that got their newest data, and those for which it was only named. */
   given: 0,
   named: 0,
   /** Claims that a plan has found owed, and apps with two claims that got backups. */
   owed: 0,
   pairs: 0,
+  rehearsals: 0,
 });
 
 export interface Report {
@@ -135,7 +136,7 @@ export class Recovery {
     const plan = this.planMachines();
     if (plan === undefined) return;
     const backup = plan.losses.isClusterLost ? this.chooseBackup(plan.survey) : undefined;
-    if (this.isAsked && !world.hasEarlierRelease) report.counts.asked++;
+    if (this.isAsked && !world.hasEarlierRelease && !world.rehearsal) report.counts.asked++;
     if (listAbandonedInTheWay(plan.survey).length > 0) report.counts.setAside++;
 
     if (this.isKilledBetweenMarks(plan)) {
@@ -208,7 +209,7 @@ export class Recovery {
     return undefined;
   }
 
-  /** The plan names the VMs that it only assumes to be the site's. */
+  /** The plan names the VMs that it only assumes to be the site's, and those that it sets aside. */
   private objectsToPlan(survey: SiteSurvey) {
     const hasLostHost = survey.forgotten.length > 0 || survey.hosts.some((one) => !one.hasRecords);
     const text = describeJudgedVms(listPlacedVms(survey), survey.choices, hasLostHost).join("\n");
@@ -218,8 +219,14 @@ export class Recovery {
         this.view.places[name].vms[name] !== this.world.vms[name] &&
         !this.choices.abandon.includes(name),
     );
-    this.answer(old);
-    return old.length > 0;
+    const keepable = /Only if you want the old data.*\n.*--keep([\w ]*)/.exec(text)?.[1] ?? "";
+    const own = namedVms(keepable).filter(
+      (name) =>
+        this.view.places[name].vms[name] === this.world.vms[name] &&
+        !this.choices.keep.includes(name),
+    );
+    this.answer([...old, ...own]);
+    return old.length + own.length > 0;
   }
 
   private answer(vms: readonly VmName[]) {

@@ -1,10 +1,10 @@
 /**
  * The rules for VMs and the cluster. They use the truth of the world, and no code of the product.
  *
- * - The site's own VM is never set aside.
+ * - The site's own VM is never set aside. If it is kept off after a rehearsal, the plan offers it.
  * - If a later VM is recorded anywhere, an abandoned one is never taken.
- * - If that record names it, the plan does not ask. It may ask if the VM runs as the state has it:
- *   a trial of `recover` leaves the same facts.
+ * - If that record names it, the plan does not ask. It may ask if the VM runs, or starts with its
+ *   host: a rehearsal of `recover` leaves the same facts.
  * - Any other abandoned VM is not taken in silence: the plan asks, or says what it assumes.
  * - The cluster gets the newest backup of the real line.
  */
@@ -57,11 +57,13 @@ export function judgeVerdicts(view: View, { hosts, judged }: SiteSurvey): string
   return world.openHosts.flatMap(listVms).flatMap((vm) => {
     const counts = vm.name in (hosts.find(({ name }) => name === vm.host.name)?.vms ?? {});
     const one = judged.find(({ name, host }) => name === vm.name && host === vm.host.name);
-    if (world.isOwn(vm)) return one?.verdict === "abandoned" ? SETS_SURVIVOR_ASIDE : [];
+    if (world.isOwn(vm)) {
+      const looksReplaced = world.rehearsal && one?.reason === "mark" && !one.isLive;
+      return one?.verdict === "abandoned" && !looksReplaced ? SETS_SURVIVOR_ASIDE : [];
+    }
     if (!counts || !isSuccessorRecorded(vm, view)) return [];
     if (one?.verdict !== "doubtful") return TAKES_ABANDONED_VM;
-    const looksInUse = one.isRunning && view.state?.vms[vm.name]?.host === vm.host.name;
-    return looksInUse || !isNamedAsReplaced(vm, view) ? [] : "asks what a record shows";
+    return one.isLive || !isNamedAsReplaced(vm, view) ? [] : "asks what a record shows";
   });
 }
 

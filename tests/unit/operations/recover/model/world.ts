@@ -141,6 +141,8 @@ export class World {
   readonly owed = new Map<string, Map<string, number[]>>();
   /** The volumes that an earlier release has let start empty, and has not replaced. */
   readonly startedEmpty = new Set<string>();
+  /** The VMs of the last rehearsal of `recover`. */
+  rehearsal: Machines | undefined;
   /** The share of the backups of K8up that get no receipt. */
   private readonly withoutReceipt: number;
 
@@ -168,7 +170,7 @@ export class World {
     return this.vms[vm.name] === vm;
   }
 
-  private newHost(name: string): Host {
+  newHost(name: string): Host {
     return {
       name,
       machineId: String(++this.count),
@@ -422,9 +424,8 @@ export class World {
     const writes = this.dataOf(claim, machines);
     const attempt = { ...binding, time: this.tick(), writes: writes ?? [], run };
     if (cluster.backups === "agent") {
-      const isRefused = writes === undefined || this.isReplaced(binding);
       const reads = this.dice.pick([1, 1, 2]);
-      this.repository.addAttempt(attempt, isRefused ? "failed" : ending, reads);
+      this.repository.addAttempt(attempt, writes === undefined ? "failed" : ending, reads);
     } else if (writes !== undefined && ending !== "killed") {
       const hasReceipt = ending !== "complete" || !this.dice.chance(this.withoutReceipt);
       if (hasReceipt && cluster.backups === "K8up" && this.isReplaced(binding)) return;
@@ -432,7 +433,7 @@ export class World {
     }
   }
 
-  /** As `findLaterLine` of clients/backups/lines.ts. */
+  /** The later wrapper of K8up has refused to back such a volume up. */
   private isReplaced({ claim, name, since }: Binding) {
     const isLater = (one: Snapshot) => one.volume !== name && (one.since ?? 0) > since;
     return this.snapshots.get(claim)?.some(isLater) ?? false;
