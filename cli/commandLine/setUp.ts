@@ -30,7 +30,7 @@ export function addInitCommand(program: Command, { plain }: CliContext): void {
     )
     .option(
       "--bucket <address>",
-      "back up to s3:https://HOST/BUCKET, or to rest:https://HOST; default: none if init cannot ask",
+      "back up to s3:https://HOST/BUCKET or rest:https://HOST; default: none if init cannot ask",
     )
     .option("--manage-system", "replace the hosts' own configuration with one in the repository")
     .option(

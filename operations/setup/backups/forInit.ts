@@ -74,8 +74,8 @@ async function askSecrets(terminal: Terminal, address: string): Promise<NodeJS.P
   }
   if (!env[PING_VARIABLE]) {
     terminal.print(
-      "A daily check calls the URL of a monitor, such as Uptime Kuma, while the backups are good. " +
-        "Without one, nobody is told if they fail.",
+      "A daily check calls the URL of a monitor, such as Uptime Kuma, while the backups are " +
+        "good. Without one, nobody is told if they fail.",
     );
     env[PING_VARIABLE] = await askForSecret("The URL of the monitor, or Enter for none: ", REMEDY);
   }
