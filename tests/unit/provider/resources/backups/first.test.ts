@@ -40,6 +40,7 @@ const saved = (name: string) => ({
 
 let stack: Stack;
 let infos: string[];
+let openCluster: jest.SpyInstance;
 
 beforeEach(() => {
   jest.resetAllMocks();
@@ -47,7 +48,7 @@ beforeEach(() => {
   stack = new Stack("prod", () => ({ hosts: "{}" }));
   infos = [];
   jest.spyOn(silentLog, "info").mockImplementation((_, text) => void infos.push(text));
-  jest.spyOn(HostPool.prototype, "cluster").mockReturnValue({ objects: () => ({}) });
+  openCluster = jest.spyOn(HostPool.prototype, "cluster").mockReturnValue({ objects: () => ({}) });
   jest.mocked(readBackupSettings).mockResolvedValue({ repository: "r" });
   jest.mocked(readRepositoryIds).mockResolvedValue({ r: "id" });
   jest.mocked(listVolumeClaims).mockResolvedValue([claim("data", "pv")]);
@@ -64,9 +65,9 @@ test("the first up saves everything and says what to keep; the next one asks not
     expect.stringMatching(/^Save these[^]*the address s3:[^]*passphrase/),
   ]);
   expect(stack.warnings).toEqual([]);
-  jest.mocked(HostPool.prototype.cluster).mockClear();
+  openCluster.mockClear();
   await stack.up(site({ hasMonitor: false }));
-  expect(HostPool.prototype.cluster).not.toHaveBeenCalled();
+  expect(openCluster).not.toHaveBeenCalled();
   expect(infos).toHaveLength(2);
 
   await stack.up(site({ bucket: `${BUCKET}/new` }));
@@ -129,6 +130,6 @@ test("it warns without a monitor, and of a trivial passphrase", async () => {
 test.each([RECOVERY_ENV, BACKUPS_FOLLOW_ENV])("GUARD: with %s, it saves nothing", async (name) => {
   process.env[name] = "1";
   await stack.up(site());
-  expect(HostPool.prototype.cluster).not.toHaveBeenCalled();
+  expect(openCluster).not.toHaveBeenCalled();
   expect(await stack.preview(site())).toEqual([]);
 });
