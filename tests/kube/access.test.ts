@@ -123,7 +123,7 @@ function listOpened(text: string): Record<string, boolean> {
     "the bucket's keys": hasBucket,
     "the monitor's URL": text.includes(`${origin}/monitor`),
     "the backups of all PVCs": opens(""),
-    "the cluster's backups, still encrypted with age": opens(".cluster"),
+    "the cluster's backups, as files of age": opens(".cluster"),
     "the backup of your repository": opens(".site"),
     "the passphrase": text.includes(PASSPHRASE),
   };
@@ -210,6 +210,7 @@ test("GUARD: the backups give a worker only the rights that the manual lists", a
 async function runOnWorker(request: object): Promise<string> {
   const box = hosts.boxes.hv2;
   installK0s(box, "worker");
+  fs.rmSync(box.path("bin/curl"));
   fs.mkdirSync(box.path("data"), { recursive: true });
   box.write("data/kubelet.conf", cluster.kubeconfig);
   const inGuest = "etc/pulumi-microvm/agent";
@@ -224,9 +225,26 @@ async function runOnWorker(request: object): Promise<string> {
   return (await running).stdout;
 }
 
+test("GUARD: the account changes no ConfigMap of the backups", async () => {
+  const objects = objectsAs(AS_OPERATOR);
+  const refusal = "only an administrator";
+  const ours = await objects.list(BACKUP_MAPS_API);
+  expect(ours.length).toBeGreaterThan(2);
+  for (const { metadata } of ours) {
+    const path = `${BACKUP_MAPS_API}/${metadata.name}`;
+    await expect(objects.patch(path, { data: { a: "b" } })).rejects.toThrow(refusal);
+    await expect(objects.deleteByName(path)).rejects.toThrow(refusal);
+  }
+  await expect(objects.deleteByName(BACKUP_MAPS_API)).rejects.toThrow(refusal);
+  const added = { metadata: { name: "cluster-backup-result" } };
+  await expect(objects.create(BACKUP_MAPS_API, added)).rejects.toThrow(refusal);
+  await objects.create("/api/v1/namespaces/default/configmaps", added);
+  await objects.create(BACKUP_MAPS_API, { metadata: { name: "kube-root-ca.crt" } });
+});
+
 test("GUARD: no ConfigMap makes a member run code, send data elsewhere, or prune", async () => {
   for (let count = 0; count < 2; count++) await upload();
-  const objects = objectsAs(AS_OPERATOR);
+  const { objects } = cluster;
   const repository = `rest:${origin}/operator`;
   const own = await readBackupSettings(objects);
   const settings = JSON.stringify({ ...own, repository, retention: { last: 1 } });

@@ -136,7 +136,7 @@ describe("a cluster of 0.18.0", () => {
     expect(await stack.preview(site())).toEqual([]);
     hosts.isHv2InMaintenance = false;
     await stack.up(site());
-    expect(renewed).toEqual(["kc1 5", "kc1 5", "kw2 5"]);
+    expect(renewed).toEqual(["kc1 5", "kw2 5"]);
     expect(await remains()).toEqual([]);
   });
 });

@@ -20,11 +20,12 @@ export const backupConfigMap = (name: string, data?: Record<string, string>): Ob
   ...(data && { data }),
 });
 
-/** In the order of their creation: the policy before the rights, and the settings last. */
+/** In the order of their creation: the policies before the rights, and the settings last. */
 export function backupObjects(wanted: Inputs): ObjectToApply[] {
   return [
     { apiVersion: "v1", kind: "Namespace", metadata: { name: BACKUP_NAMESPACE } },
     ...HOLDER_POLICY,
+    ...RECORD_POLICY,
     ...RIGHTS,
     // It has no data here, so the result of the daily check stays.
     backupConfigMap(CHECK_RESULT_NAME),
@@ -97,43 +98,77 @@ const HOLDER_RULES = [
   "variables.spec.?volumes.orValue([]).all(one, has(one.persistentVolumeClaim))",
 ];
 
-const POLICY_NAME = "pulumi-microvm-backup-holders";
-
-/** RBAC cannot limit which pods a user creates and deletes. */
-const HOLDER_POLICY: ObjectToApply[] = [
+/** An admission policy with its binding. */
+const policy = (name: string, spec: object): ObjectToApply[] => [
   {
     apiVersion: ADMISSION,
     kind: "ValidatingAdmissionPolicy",
-    metadata: { name: POLICY_NAME },
-    spec: {
-      failurePolicy: "Fail",
-      matchConstraints: {
-        resourceRules: [
-          {
-            apiGroups: [""],
-            apiVersions: ["v1"],
-            operations: ["CREATE", "DELETE"],
-            resources: ["pods"],
-          },
-        ],
-      },
-      matchConditions: [
-        { name: "agent", expression: `request.userInfo.username == '${BACKUP_USER}'` },
-      ],
-      variables: [
-        { name: "pod", expression: "request.operation == 'DELETE' ? oldObject : object" },
-        { name: "spec", expression: "variables.pod.spec" },
-      ],
-      validations: HOLDER_RULES.map((expression) => ({
-        expression,
-        message: `the backups create and delete only holder pods, which require: ${expression}`,
-      })),
-    },
+    metadata: { name },
+    spec: { failurePolicy: "Fail", ...spec },
   },
   {
     apiVersion: ADMISSION,
     kind: "ValidatingAdmissionPolicyBinding",
-    metadata: { name: POLICY_NAME },
-    spec: { policyName: POLICY_NAME, validationActions: ["Deny"] },
+    metadata: { name },
+    spec: { policyName: name, validationActions: ["Deny"] },
   },
 ];
+
+/** RBAC cannot limit which pods a user creates and deletes. */
+const HOLDER_POLICY = policy("pulumi-microvm-backup-holders", {
+  matchConstraints: {
+    resourceRules: [
+      {
+        apiGroups: [""],
+        apiVersions: ["v1"],
+        operations: ["CREATE", "DELETE"],
+        resources: ["pods"],
+      },
+    ],
+  },
+  matchConditions: [{ name: "agent", expression: `request.userInfo.username == '${BACKUP_USER}'` }],
+  variables: [
+    { name: "pod", expression: "request.operation == 'DELETE' ? oldObject : object" },
+    { name: "spec", expression: "variables.pod.spec" },
+  ],
+  validations: HOLDER_RULES.map((expression) => ({
+    expression,
+    message: `the backups create and delete only holder pods, which require: ${expression}`,
+  })),
+});
+
+/** Who may write our ConfigMaps, in CEL. The third could delete this policy anyway. */
+const RECORD_WRITERS = [
+  `request.userInfo.username == '${BACKUP_USER}'`,
+  "has(namespaceObject.metadata.deletionTimestamp)",
+  "authorizer.group('admissionregistration.k8s.io').resource('validatingadmissionpolicies')" +
+    ".check('delete').allowed()",
+];
+
+/**
+ * Commands trust the settings and the results in our ConfigMaps. RBAC cannot take one namespace
+ * out of a right for all ConfigMaps, which many operators have.
+ */
+const RECORD_POLICY = policy("pulumi-microvm-backup-records", {
+  matchConstraints: {
+    namespaceSelector: { matchLabels: { "kubernetes.io/metadata.name": BACKUP_NAMESPACE } },
+    resourceRules: [
+      {
+        apiGroups: [""],
+        apiVersions: ["v1"],
+        operations: ["CREATE", "UPDATE", "DELETE"],
+        resources: ["configmaps"],
+      },
+    ],
+  },
+  // Kubernetes publishes this one in each namespace.
+  matchConditions: [
+    { name: "ours", expression: "request.?name.orValue('') != 'kube-root-ca.crt'" },
+  ],
+  validations: [
+    {
+      expression: RECORD_WRITERS.join(" || "),
+      message: "only an administrator may change the records of the backups",
+    },
+  ],
+});
