@@ -71,8 +71,8 @@ async function holdName(guest: string): Promise<string> {
     .replace("=/etc/pulumi-microvm/generation", `=${guest}/generation`)
     .replaceAll("/run/k0s/", `${guest}/run/`)
     .replace("RUN=/run/pulumi-microvm", `RUN=${guest}`)
-    .replace(/sleep 5\ndone\s*$/, "break\ndone");
-  return (await run("sh", ["-c", script])).stderr;
+    .replace("sleep 5\ndone", "break\ndone");
+  return (await run("sh", ["-c", script], { timeout: 50_000 })).stderr;
 }
 
 /** What a kubelet needs to be Ready, and to start a pod. */
