@@ -61,14 +61,11 @@ export function renderSiteJson(site: SiteModel): string {
 /**
  * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
  * and put a VM of a named network into the LAN. They refuse another version. Those that know only
- * version 2 would build the VM of a copy without its entry of `modules.machines`. Version 4 has
- * mirrors, and version 6 the retention of new volumes. Before version 7, the units of the backups
- * would look for their agent and keys in the cluster.
+ * version 2 would build the VM of a copy without its entry of `modules.machines`. Before version
+ * 7, a worker would keep hostPaths in memory, and look for the agent of the backups in the cluster.
  */
 function versionOf({ vms, hypervisors, copy, cluster }: SiteModel): number {
-  if (cluster?.backup?.bucket !== undefined) return 7;
-  if (cluster?.retainVolumes === true) return 6;
-  if (cluster?.mirrors !== undefined) return 4;
+  if (cluster !== undefined) return 7;
   if (copy !== undefined) return 3;
   const newer = [
     ...vms.flatMap((vm) => [vm.card, vm.writableStore, vm.pciDevices, vm.vhost]),

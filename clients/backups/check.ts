@@ -36,6 +36,8 @@ const checkFault = z
     z.object({ kind: z.literal("disk"), node: z.string(), shortages: z.array(shortage) }),
     /** A worker has these hostPaths in memory. */
     z.object({ kind: z.literal("memory"), node: z.string(), paths: z.array(z.string()) }),
+    /** A stop of the worker has erased them. */
+    z.object({ kind: z.literal("erased"), node: z.string(), paths: z.array(z.string()) }),
     /** The call of the monitor's URL has failed. */
     z.object({ kind: z.literal("ping"), cause }),
     /** A part of the check has failed. The cause names it. */

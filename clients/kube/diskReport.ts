@@ -5,6 +5,8 @@
  *   time 1799497200
  *   disk 87 3 /var          the used percent of space and of inodes, rounded up
  *   memory /srv/old         a hostPath that is not on the disk yet
+ *   room lacking            the disk cannot take those paths
+ *   lost /srv/gone          it was still in memory when the worker stopped
  *   unsaved /srv/photos     a hostPath with data of a pod
  */
 import { z } from "zod";
@@ -26,6 +28,8 @@ export interface DiskReport {
   time?: number;
   shortages: DiskShortage[];
   inMemory: string[];
+  lacksRoom: boolean;
+  lost: string[];
   unsaved: string[];
 }
 
@@ -43,6 +47,8 @@ export function parseDiskReport({ name, annotations }: ReportingNode): DiskRepor
     ...(disks.length > 0 && Number.isFinite(time) && { time }),
     shortages: disks.flatMap(judgeDiskLine),
     inMemory: values("memory"),
+    lacksRoom: values("room").includes("lacking"),
+    lost: values("lost"),
     unsaved: values("unsaved"),
   };
 }

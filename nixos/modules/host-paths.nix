@@ -25,6 +25,8 @@ in
         RemainAfterExit = true;
         ExecStart = "/bin/sh ${scriptOf "host-paths-boot"} start";
         ExecStop = "/bin/sh ${scriptOf "host-paths-boot"} stop";
+        # The pods get 110 s before, and the host cuts the power after 300 s.
+        TimeoutStopSec = 150;
       };
     };
 

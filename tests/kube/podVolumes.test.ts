@@ -67,6 +67,8 @@ test("a worker sees each path that one of its pods can write to", async () => {
   });
   await addPod("cache", own("cache"), { "k8up.io/backup": "false" });
   await addPod("elsewhere", { ...own("other"), nodeName: "w2" });
+  const forged = { name: "a", persistentVolumeClaim: { claimName: "a\npath backup= Any /forged" } };
+  await addPod("forger", { containers: [container("app", ["a"])], volumes: [forged] });
   await addPod("plain", { containers: [container("app", [])] });
   expect((await onWorker("watch_pod_volumes")).trim().split("\n").sort()).toEqual([
     "keep Any /srv/cache",

@@ -19,8 +19,8 @@ const MAKE_ROOT = `make_root() {
 const K0S = `#!/bin/sh
 case "$2 $3" in
   'get pods') cat /run/pods ;;
-  'get pvc') printf %s "$4" ;;
-  'get pv') cat "/run/pv-$4" ;;
+  'get pvc') echo "$7" >>/run/asked; cat "/run/pvc-$7" 2>/dev/null || printf %s "$7" ;;
+  'get pv') echo "$6" >>/run/asked; cat "/run/pv-$6" ;;
   'annotate node') printf %s "\${6#*=}" >/run/report.new && mv /run/report.new /run/report ;;
 esac`;
 
@@ -33,7 +33,7 @@ ${MAKE_ROOT}
 mount -t tmpfs run /run
 export PATH=/var:$PATH
 mkdir -p /etc/systemd/system /var/lib/k0s
-echo x >/var/lib/k0s/kubelet.conf
+echo x >/var/lib/k0s/kubelet.conf; touch /run/pods
 printf 'ExecCondition=sh condition /var/lib/k0s worker token lab\\nExecStart=/var/k0s\\n' \\
   >/etc/systemd/system/k0s.service
 pods() { printf '%s\\n' "$@" >/run/pods; sh /var/watch >/dev/null; }
@@ -93,7 +93,8 @@ const mountTest = testIf(CAN_MOUNT);
 mountTest.each(["/srv/photos", "/photos", "/tmp/data", "/.my 100%2F/a~\\b"])(
   "what a new pod writes to %s survives a power cut, and counts as unsaved",
   (path) => {
-    const written = `pods 'path backup= DirectoryOrCreate ${path}'; container '${path}'
+    const written = `pods 'path backup= DirectoryOrCreate ${encodeURIComponent(path)}'
+      container '${path}'
       echo kept >$data/photo`;
     expect(reportAfter(written)).toMatchObject({ inMemory: [], unsaved: [path] });
     expect(boot(`cat '${path}/photo'; stat -c %a '${path}'`)).toBe("kept\n755\n");
@@ -112,16 +113,37 @@ mountTest("a file, and the path of a PersistentVolume, survive too", () => {
 const RUNNING = `mkdir -p /srv/old; container /srv/old; pods 'path backup= Any /srv/old'
   echo later >$data/file`;
 
-mountTest("a running container keeps its data in memory, which is reported and saved", () => {
+mountTest("a running container keeps its data in memory, which is reported", () => {
   expect(reportAfter(`${RUNNING}; test -e /srv/old/file`).inMemory).toEqual(["/srv/old"]);
+});
+
+mountTest("a shutdown copies it, and has lost nothing", () => {
   boot(`${RUNNING}; sh /var/boot stop`);
-  expect(boot("cat /srv/old/file")).toBe("later\n");
+  expect(reportAfter("grep -q later /srv/old/file").lost).toEqual([]);
+});
+
+mountTest("a power cut meanwhile is reported until the owner clears it", () => {
+  expect(reportAfter(`${RUNNING}; sh /var/boot start`)).toMatchObject({
+    lost: [],
+    lacksRoom: false,
+  });
+  expect(reportAfter("").lost).toEqual(["/srv/old"]);
+  expect(reportAfter("").lost).toEqual(["/srv/old"]);
+  expect(reportAfter("rm -r /var/lib/host-paths/.lost").lost).toEqual([]);
+});
+
+mountTest("the text of a pod or a PVC becomes neither an option of kubectl nor a line", () => {
+  const said = boot(`printf %s --server=a >/run/pvc-db
+    pods 'claim 1 shop --kubeconfig%3Da' 'claim 1 shop a%0Apath' 'claim 1 shop db' \\
+      'path backup= Any %2Fsrv%0A%2Fforged'
+    cat /run/asked; ls /var/lib/host-paths; ls -d /srv* 2>/dev/null || true`);
+  expect(said).toBe("db\n");
 });
 
 mountTest("its path moves once it has ended", () => {
   const ended = `${RUNNING}; kill -9 $!; wait $! 2>/dev/null || true; pods`;
   expect(reportAfter(ended).inMemory).toEqual([]);
-  expect(boot("cat /srv/old/file")).toBe("later\n");
+  expect(reportAfter("grep -q later /srv/old/file").lost).toEqual([]);
 });
 
 mountTest("a container with the directory above a path would not see it move", () => {
@@ -168,5 +190,5 @@ mountTest("the report names a disk that lacks space or inodes, and a path that h
     pods 'path backup= Any /data' 2>/dev/null; test -s /data/large; exec 2>/dev/null`);
   const shortage = { mountPoint: "/var/openebs/local", of: "inodes", isFull: false };
   expect(report.shortages).toContainEqual(shortage);
-  expect(report).toMatchObject({ inMemory: ["/data"], time: expect.any(Number) });
+  expect(report).toMatchObject({ inMemory: ["/data"], lacksRoom: true, time: expect.any(Number) });
 });

@@ -300,8 +300,16 @@ function checked(contents: Contents & Pick<VerifiedBackup, "sha256">): VerifiedB
     snapshotBytes,
     made,
     sha256,
-    volumes: unlessThrown(() => parsePersistentVolumeList(textOf(VOLUMES))),
-    owed: unlessThrown(() => parseOwedDataList(textOf(OWED))),
+    ...parseStoredVolumes(texts),
     diskReports: unlessThrown(() => parseDiskReportList(textOf(NODES))),
   };
+}
+
+/** Without the list of the PVCs that wait for data, the volumes would mislead a recovery. */
+export function parseStoredVolumes(
+  texts: ReadonlyMap<string, string>,
+): Pick<VerifiedBackup, "volumes" | "owed"> {
+  const owed = unlessThrown(() => parseOwedDataList(texts.get(OWED) ?? ""));
+  if (texts.has(OWED) && owed === undefined) return {};
+  return { volumes: unlessThrown(() => parsePersistentVolumeList(texts.get(VOLUMES) ?? "")), owed };
 }

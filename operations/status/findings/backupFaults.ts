@@ -13,7 +13,7 @@ import { plural, shortList } from "../../../contract/plural";
 import { claimsSubcommand } from "./claimRows";
 import { MAX_FINDING_NAMES, asFault } from "./finding";
 import type { StackFinding } from "./finding";
-import { explainPathsInMemory } from "./hostPaths";
+import { explainLostPaths, explainPathsInMemory } from "./hostPaths";
 import { SWITCH_OFF_SECOND_CLUSTER, explainSecondWriter } from "./twoLines";
 
 export const BACKUP_CHECK = "check of the backups";
@@ -174,6 +174,8 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
       );
     case "memory":
       return explainPathsInMemory(fault.node, fault.paths);
+    case "erased":
+      return explainLostPaths(fault.node, fault.paths);
     case "store":
       return asFault(
         "backup",

@@ -41,7 +41,7 @@ function isCheckOverdue({ checkSchedule, created, result }: DailyCheck, now: num
 function isSuperseded(fault: BackupCheckFault, { apps, members }: ObservedStack): boolean {
   if ("claim" in fault) return knownValue(apps?.backups)?.faults !== undefined;
   const reports = apps?.diskReports;
-  if (fault.kind === "memory") return reports !== undefined;
+  if (fault.kind === "memory" || fault.kind === "erased") return reports !== undefined;
   if (fault.kind !== "member" && fault.kind !== "disk") return fault.kind === "cluster";
   // A member that has a row is judged by it. `up` has no rows, and a foreign node never has one.
   const names = knownRows(members).map(({ name, hostName = name }) => hostName.toLowerCase());

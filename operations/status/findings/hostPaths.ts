@@ -1,10 +1,11 @@
 /** Finds the data of pods in directories of workers: it has no backup, or is in memory. Pure. */
+import { knownRows } from "../../../base/reading";
 import { nameUnsavedPaths } from "../../../clients/kube/diskReport";
 import { BACKUP_ANNOTATION } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { plural, shortList } from "../../../contract/plural";
-import { MAX_FINDING_NAMES, asFault, asNote } from "./finding";
+import { MAX_FINDING_NAMES, asFault, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
@@ -26,10 +27,37 @@ export function findUnsavedHostPaths({ apps }: ObservedStack): StackFinding[] {
   ];
 }
 
-export const findHostPathsInMemory = ({ apps }: ObservedStack): StackFinding[] =>
-  (apps?.diskReports ?? [])
-    .filter(({ inMemory }) => inMemory.length > 0)
-    .map(({ vm, inMemory }) => explainPathsInMemory(vm, inMemory));
+export function findHostPathsInMemory({ apps, vms, members }: ObservedStack): StackFinding[] {
+  const isWorkerVm = (vm: string): boolean =>
+    knownRows(members).some(({ name, role }) => name === vm && role.includes("worker"));
+  // Each system of this release reports. An imported VM is never stale.
+  const runsOldSystem = (vm: string): boolean =>
+    isWorkerVm(vm) && knownRows(vms).some((one) => one.name === vm && one.stale && one.running);
+  return (apps?.diskReports ?? []).flatMap(({ vm, time, inMemory, lost }) => [
+    ...(lost.length > 0 ? [explainLostPaths(vm, lost)] : []),
+    ...(inMemory.length > 0 ? [explainPathsInMemory(vm, inMemory)] : []),
+    ...(time === undefined && runsOldSystem(vm) ? [explainOldSystem(vm)] : []),
+  ]);
+}
+
+const explainOldSystem = (vm: string): StackFinding =>
+  asWarning(
+    "data",
+    `hostPaths of ${vm}`,
+    `${vm} does not keep hostPaths on its disk yet, so its next restart erases those in memory.`,
+    "If its pods have data outside of its volumes, copy that to /var first.",
+    `Then run: ${ownCommand(`restart ${vm}`)}`,
+  );
+
+export const explainLostPaths = (vm: string, paths: readonly string[]): StackFinding =>
+  asFault(
+    "data",
+    `hostPaths of ${vm}`,
+    `${vm} has lost the data in ${shortList(MAX_FINDING_NAMES, paths)}: it was still in memory ` +
+      "when the worker stopped.",
+    "Check the app.",
+    `To clear this fault: ${ownCommand(`ssh ${vm} rm -r /var/lib/host-paths/.lost`)}`,
+  );
 
 export const explainPathsInMemory = (vm: string, paths: readonly string[]): StackFinding =>
   asFault(

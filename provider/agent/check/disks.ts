@@ -14,10 +14,11 @@ export const findDiskFaults = (nodes: readonly KubeObject[], now: number): Backu
 
 function judgeNode(object: KubeObject, now: number): BackupCheckFault[] {
   const found = parseKubeNode(object);
-  const { node, time = 0, shortages, inMemory } = parseDiskReport(found);
+  const { node, time = 0, shortages, inMemory, lost } = parseDiskReport(found);
   const faults: BackupCheckFault[] = [];
   if (shortages.length > 0 || found.hasDiskPressure) faults.push({ kind: "disk", node, shortages });
   if (inMemory.length > 0) faults.push({ kind: "memory", node, paths: inMemory });
+  if (lost.length > 0) faults.push({ kind: "erased", node, paths: lost });
   // An imported worker never reports. Only its kubelet tells of a full disk.
   if (!(DISK_REPORT_ANNOTATION in found.annotations)) return faults;
   const readySince = Date.parse(readyCondition(object)?.lastTransitionTime ?? "") || 0;

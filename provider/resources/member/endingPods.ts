@@ -1,4 +1,5 @@
 /** Reports in a plan what the end of pods would cost: PVCs that go, and pods that stay away. */
+import { ProviderError } from "../../../base/errors";
 import type { Call } from "../../../clients/host/operation";
 import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
 import { describeClaimLoss } from "../../../contract/deletedClaims";
@@ -14,6 +15,7 @@ import {
 } from "../../rollout/endingPods";
 import type { NodeShutdown } from "../../rollout/endingPods";
 import type { ReplacementFinding } from "../../rollout/replacements";
+import { findPathsWithoutRoom } from "./hostPaths";
 
 /**
  * Throws if the pods would not come back. With a `condition`, that is a warning. Does nothing in an
@@ -28,6 +30,10 @@ export async function reportEndingPods(
   const { pool, log, urn } = context;
   const isPlan = !pool.isChanging || context.isRestart === true;
   if (!isPlan || shutdown.nodes.length === 0) return;
+  const noRoom = findPathsWithoutRoom(shutdown);
+  if (noRoom && condition === undefined)
+    throw new ProviderError("checks", noRoom.what, noRoom.remedy);
+  if (noRoom) log.warning(urn, withRemedyBelow(`${condition}: ${noRoom.what}`, noRoom.remedy));
   const api = await pool.cluster().api(call);
   const { nodes } = await pool.cluster().observe(call);
   // The run changes a node that is down first, and the webhook may run there.

@@ -9,7 +9,14 @@ mount_again() {
 }
 
 copy_if_in_memory() {
-  if is_in_memory "$1"; then copy_to_disk "$1"; fi
+  if is_in_memory "$1"; then copy_to_disk "$1" && note_as_copied "$1"; fi
+}
+
+# note_as_lost PATH: one that still waits shows that only this unit has restarted.
+note_as_lost() {
+  entry=$(encode_path "$1")
+  [ -e "$WAITING_PATHS/$entry" ] ||
+    { mkdir -p "$LOST_PATHS" && mv "$UNCOPIED_PATHS/$entry" "$LOST_PATHS"; }
 }
 
 # for_each_path DIRECTORY FUNCTION
@@ -20,6 +27,9 @@ for_each_path() {
 }
 
 case $1 in
-  start) for_each_path "$HOST_PATHS" mount_again ;;
+  start)
+    for_each_path "$UNCOPIED_PATHS" note_as_lost
+    for_each_path "$HOST_PATHS" mount_again
+    ;;
   stop) for_each_path "$WAITING_PATHS" copy_if_in_memory ;;
 esac

@@ -7,7 +7,8 @@ UNSAVED_PATHS=$HOST_PATHS/.unsaved
 # Has the volume of each PVC of a pod, so that the API is asked once.
 KNOWN_CLAIMS=$RUN/pod-claims
 
-# Prints a line for each volume that a pod can write to:
+# Prints a line for each volume that a pod can write to. Kubernetes takes any text as a path or as
+# the name of a claim, so these are encoded as in a URL.
 #   path backup=ANNOTATION TYPE PATH
 #   claim POD_UID NAMESPACE NAME
 # shellcheck disable=SC2016 # the variables are the template's
@@ -19,13 +20,25 @@ KNOWN_CLAIMS=$RUN/pod-claims
   POD_VOLUMES=$POD_VOLUMES'{{range $volume := .spec.volumes}}{{$writes := false}}'
   POD_VOLUMES=$POD_VOLUMES'{{range $pod.spec.containers}}'$FIND_WRITER'{{end}}'
   POD_VOLUMES=$POD_VOLUMES'{{range $pod.spec.initContainers}}'$FIND_WRITER'{{end}}{{if $writes}}'
-  POD_VOLUMES=$POD_VOLUMES'{{with .hostPath}}path backup={{$backup}} {{or .type "Any"}} {{.path}}'
-  POD_VOLUMES=$POD_VOLUMES'{{"\n"}}{{end}}{{with .persistentVolumeClaim}}'
-  POD_VOLUMES=$POD_VOLUMES'claim {{$pod.metadata.uid}} {{$pod.metadata.namespace}} {{.claimName}}'
-  POD_VOLUMES=$POD_VOLUMES'{{"\n"}}{{end}}{{end}}{{end}}'
+  POD_VOLUMES=$POD_VOLUMES'{{with .hostPath}}path backup={{$backup}} {{or .type "Any"}} '
+  POD_VOLUMES=$POD_VOLUMES'{{urlquery .path}}{{"\n"}}{{end}}{{with .persistentVolumeClaim}}'
+  POD_VOLUMES=$POD_VOLUMES'claim {{$pod.metadata.uid}} {{$pod.metadata.namespace}} '
+  POD_VOLUMES=$POD_VOLUMES'{{urlquery .claimName}}{{"\n"}}{{end}}{{end}}{{end}}'
 }
-VOLUME_PATH='{{with .spec.hostPath}}{{or .type "Any"}} {{.path}}{{end}}'
-VOLUME_PATH=$VOLUME_PATH'{{with .spec.local}}Directory {{.path}}{{end}}'
+VOLUME_PATH='{{with .spec.hostPath}}{{or .type "Any"}} {{urlquery .path}}{{end}}'
+VOLUME_PATH=$VOLUME_PATH'{{with .spec.local}}Directory {{urlquery .path}}{{end}}'
+
+# decode_path TEXT: fails for a path with a control character, which no line can carry.
+decode_path() {
+  case $1 in *%[01][0-9A-F]*) return 1 ;; esac
+  # The printf of dash has no hexadecimal escapes.
+  env printf %b "$(printf '%s\n' "$1" | sed 's/+/ /g; s/%/\\x/g')"
+}
+
+# Anything else could be an option of kubectl, or name another kind.
+is_object_name() {
+  case $1 in '' | -* | *[!a-z0-9.-]*) return 1 ;; esac
+}
 
 # Pods mount these to reach the system of their node, and not to store data of their own.
 is_system_path() {
@@ -46,6 +59,7 @@ is_system_path() {
 keep_path() {
   if is_system_path "$2" || ! is_in_memory "$2"; then return 0; fi
   real=$(realpath --canonicalize-missing "$2") || return 0
+  case $real in *[[:cntrl:]]*) return 0 ;; esac
   if is_system_path "$real" || ! is_in_memory "$real"; then return 0; fi
   case $1 in
     Any | DirectoryOrCreate) create_path "$real" directory ;;
@@ -66,15 +80,16 @@ note_path() {
 
 # keep_claim POD_UID NAMESPACE NAME: for a PersistentVolume with a hostPath or a local path.
 keep_claim() {
+  is_object_name "$3" || return 0
   known=$KNOWN_CLAIMS/$1.$(printf '%s' "$3" | cksum | tr ' ' -)
   if [ ! -e "$known" ]; then
-    volume=$(as_kubelet 30 get pvc "$3" --namespace="$2" --output='jsonpath={.spec.volumeName}') &&
-      [ -n "$volume" ] && found=$(as_kubelet 30 get pv "$volume" --template="$VOLUME_PATH") ||
-      return 0
+    volume=$(as_kubelet 30 get pvc --namespace="$2" '--output=jsonpath={.spec.volumeName}' -- "$3")
+    is_object_name "$volume" || return 0
+    found=$(as_kubelet 30 get pv --template="$VOLUME_PATH" -- "$volume") || return 0
     printf '%s\n' "$found" >"$known"
   fi
-  read -r type path <"$known"
-  keep_path "$type" "$path"
+  read -r type encoded <"$known"
+  path=$(decode_path "$encoded") && keep_path "$type" "$path"
 }
 
 # Each watch begins with all pods, so it repeats what has failed. The PVCs have a loop of their own,
@@ -87,7 +102,11 @@ watch_pod_volumes() {
     --watch --request-timeout=600s --template="$POD_VOLUMES" |
     while read -r kind first second rest; do
       case $kind in
-        path) keep_path "$second" "$rest"; note_path "$first" "$rest" ;;
+        path)
+          path=$(decode_path "$rest") || continue
+          keep_path "$second" "$path"
+          note_path "$first" "$path"
+          ;;
         claim) printf '%s\n' "$first $second $rest" >&3 ;;
       esac >&2
     done 3>&1 | while read -r uid namespace name; do

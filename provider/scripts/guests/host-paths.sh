@@ -9,6 +9,10 @@
 HOST_PATHS=/var/lib/host-paths
 # Has an empty file for each path that waits.
 WAITING_PATHS=$RUN/host-paths
+# The same on the disk, which may be full. A path that is still there at a boot has lost its data.
+UNCOPIED_PATHS=$HOST_PATHS/.uncopied
+# Those paths, until the owner removes this directory.
+LOST_PATHS=$HOST_PATHS/.lost
 
 # encode_path PATH: prints it as the name of a file, which neither begins with `.` nor has a `~`.
 encode_path() {
@@ -69,12 +73,17 @@ is_unused() {
   done
 }
 
+# flush PATH: a new path must be quick, so it does not wait for the writes of other apps.
+flush() {
+  if [ -n "$(find "$1" -maxdepth 0 -empty)" ]; then sync "$1"; else sync --file-system "$1"; fi
+}
+
 # copy_to_disk PATH: the copy is complete or absent. An earlier one stays, as NAME.~1~.
 copy_to_disk() {
   partial=$HOST_PATHS/.partial
   rm -rf "$partial"
   cp --archive --one-file-system "$1" "$partial" &&
-    find "$partial" -type d,f -exec sync {} + &&
+    flush "$partial" &&
     mv --backup=numbered -T "$partial" "$HOST_PATHS/$(encode_path "$1")" &&
     sync "$HOST_PATHS" "${HOST_PATHS%/*}" && return
   rm -rf "$partial"
@@ -116,14 +125,32 @@ locked() (
   mkdir -p "$HOST_PATHS" "$WAITING_PATHS" && exec 9<"$WAITING_PATHS" && flock 9 && "$@"
 )
 
+note_as_copied() {
+  mark=$UNCOPIED_PATHS/$(encode_path "$1")
+  [ ! -e "$mark" ] || { rm "$mark" && sync "$UNCOPIED_PATHS"; }
+}
+
+# Whether the paths that wait are larger than the room on the disk.
+lacks_room() {
+  needed=$(list_paths_in "$WAITING_PATHS" | xargs -r -d '\n' du -csxk 2>/dev/null | tail -n 1)
+  [ -n "$needed" ] || return 1
+  is_in_memory "$HOST_PATHS" ||
+    [ "${needed%%[!0-9]*}" -gt "$(df -k --output=avail "$HOST_PATHS" | tail -n 1 | tr -d ' ')" ]
+}
+
 # move_to_disk PATH: leaves it waiting if that is impossible now. Ignores sockets and devices.
 move_to_disk() {
-  mark=$WAITING_PATHS/$(encode_path "$1")
+  entry=$(encode_path "$1")
   if is_in_memory "$1" && { [ -d "$1" ] || [ -f "$1" ]; }; then
-    touch "$mark"
-    if is_in_memory "$HOST_PATHS"; then return 0; fi
-    is_unused "$1" && copy_to_disk "$1" && mount_copy "$1" || return 0
+    touch "$WAITING_PATHS/$entry"
+    if is_in_memory "$HOST_PATHS" || ! { is_unused "$1" && copy_to_disk "$1" && mount_copy "$1"; }
+    then
+      [ ! -e "$UNCOPIED_PATHS/$entry" ] || return 0
+      mkdir -p "$UNCOPIED_PATHS" && touch "$UNCOPIED_PATHS/$entry" && sync "$UNCOPIED_PATHS"
+      return 0
+    fi
     printf '%s is on the disk now\n' "$1"
   fi
-  rm -f "$mark"
+  rm -f "$WAITING_PATHS/$entry"
+  note_as_copied "$1"
 }

@@ -11,6 +11,8 @@ print_report() {
   measure_disks pcent,ipcent | sed -nE 's/^ *([0-9]+)% +([0-9]+|-)%? +/disk \1 \2 /p' | sort -u
   # A path is also marked while it moves.
   locked list_paths_in "$WAITING_PATHS" | sed -n "1,${MAX_PATHS}s/^/memory /p"
+  if locked lacks_room; then echo "room lacking"; fi
+  list_paths_in "$LOST_PATHS" | sed -n "1,${MAX_PATHS}s/^/lost /p"
   list_unsaved_paths | sed -n "1,${MAX_PATHS}s/^/unsaved /p"
 }
 

@@ -128,6 +128,7 @@ const reportOf = (vm: string, more: object) => ({
   node: vm,
   shortages: [],
   inMemory: [],
+  lost: [],
   unsaved: [],
   ...more,
 });
@@ -204,6 +205,11 @@ const HARMS: Record<string, Harm> = {
     says: /kw2 has \/srv\/old in memory, so a power cut erases/,
     needsNone: IN_API,
     add: ({ apps }) => apps?.diskReports?.push(reportOf("kw2", { inMemory: ["/srv/old"] })),
+  },
+  "hostPath erased": {
+    says: /kw1 has lost the data in \/srv\/gone/,
+    needsNone: IN_API,
+    add: ({ apps }) => apps?.diskReports?.push(reportOf("kw1", { lost: ["/srv/gone"] })),
   },
   K8up: {
     says: /still has the K8up/,
@@ -349,6 +355,14 @@ test("what the check has found on a worker gives way to a newer report, and stay
   expect(statusOf(stack).findings).toEqual([]);
   set(stack.apps, { diskReports: undefined });
   expect(statusOf(stack).findings).toHaveLength(2);
+});
+
+test("a worker that waits for its restart, and has never reported, is named", () => {
+  const stack = healthyStack();
+  stack.apps?.diskReports?.push(reportOf("kw1", { time: 1 }), reportOf("kw2", {}));
+  expect(statusOf(stack).findings).toEqual([]);
+  for (const vm of knownRows(stack.vms)) set(vm, { stale: true });
+  expect(statusOf(stack).text.match(/\w+(?= does not keep hostPaths)/g)).toEqual(["kw2"]);
 });
 
 test("a further harm never improves the verdict, and hides no cause that can be observed", () => {

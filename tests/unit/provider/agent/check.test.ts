@@ -135,6 +135,7 @@ test.each<[string, (site: Site) => unknown, string[]]>([
   ["a disk that lacks space", (site) => report(site, "disk 86 1 /var"), ["disk"]],
   ["a disk that lacks inodes", (site) => report(site, "disk 1 86 /var"), ["disk"]],
   ["a hostPath in memory", (site) => report(site, "disk 1 1 /var\nmemory /srv"), ["memory"]],
+  ["an erased hostPath", (site) => report(site, "disk 1 1 /var\nlost /srv"), ["erased"]],
   ["a hostPath on the disk", (site) => report(site, "disk 1 1 /var\nunsaved /srv"), []],
   ["a worker that no longer reports", (site) => report(site, "disk 1 1 /var", 2), ["broken"]],
   ["a worker that measures no disk", (site) => report(site, ""), ["broken"]],

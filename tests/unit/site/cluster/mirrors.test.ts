@@ -22,7 +22,7 @@ test("only the workers get them, and older modules refuse the site", () => {
   const unretained = siteText(stated).replace(/^cluster:\n/m, "$&  retainVolumes: false\n");
   const json: unknown = JSON.parse(renderSiteJson(parseSite(unretained, "stacks/lab.yaml")));
   const mirrors = { "docker.io": ["http://a"], "b:5000": ["http://c", "http://[::1]:5"] };
-  expect(json).toMatchObject({ version: 4, machines: { kw1: { cluster: { mirrors } } } });
+  expect(json).toMatchObject({ version: 7, machines: { kw1: { cluster: { mirrors } } } });
   expect(json).not.toHaveProperty("machines.kc1.cluster.mirrors");
 });
 

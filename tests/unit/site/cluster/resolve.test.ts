@@ -104,7 +104,7 @@ describe("site.json", () => {
     const text = `${SITE}ssh: { operatorKeys: [${FIDO} ${blob}, ${KEY}] }\n`;
     const backup = { recipients: [KEY], keep: 7, schedule: "daily" };
     expect(slices(text)["kc1"]).toMatchObject({ cluster: { retainVolumes: true, backup } });
-    expect(renderSiteJson(parseSite(text, "/x.yaml"))).toContain('"version": 6');
+    expect(renderSiteJson(parseSite(text, "/x.yaml"))).toContain('"version": 7');
     const stated = inCluster(`  backup: { recipients: [${AGE_KEY}] }`)(text);
     expect(slices(stated)["kc1"]).toHaveProperty("cluster.backup.recipients", [AGE_KEY]);
   });

@@ -33,7 +33,7 @@ test("names and addresses follow from the number", () => {
 
 test("the count and the lifetime change no system", () => {
   const json = renderSiteJson(copyOf(2));
-  expect(JSON.parse(json)).toMatchObject({ version: 3 });
+  expect(JSON.parse(json)).toMatchObject({ version: 7 });
   expect(renderSiteJson(copyOf(2, { "copies.count": 1, "copies.lifetime": "1h" }))).toBe(json);
 });
 
