@@ -6,12 +6,22 @@
  * repository of dotfiles, only the tracked files below ~/site count.
  */
 import { createHash } from "node:crypto";
-import { createReadStream, existsSync, lstatSync, readlinkSync, realpathSync } from "node:fs";
+import {
+  createReadStream,
+  existsSync,
+  lstatSync,
+  readFileSync,
+  readlinkSync,
+  realpathSync,
+  statSync,
+} from "node:fs";
 import { cp, mkdir } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { gitOutput, tryGit } from "../../base/git";
 import { sha256 } from "../../base/hash";
+
+const SMALL_FILE_BYTES = 1024 * 1024;
 
 /** The paths of directories have no symbolic links. */
 export interface Checkouts {
@@ -89,9 +99,10 @@ async function list({ directories, settingsFile, siteFile }: Checkouts): Promise
   return { top, repositories: [...repositories].sort(([a], [b]) => (a < b ? -1 : 1)), settings };
 }
 
-/** Reads it in pieces, because a Buffer cannot hold a file of any size. */
+/** A stream is slow for a small file, and a Buffer cannot hold a large one. */
 async function digestContent(file: string): Promise<string> {
   const hash = createHash("sha256");
+  if (statSync(file).size < SMALL_FILE_BYTES) return hash.update(readFileSync(file)).digest("hex");
   await pipeline(createReadStream(file), hash);
   return hash.digest("hex");
 }

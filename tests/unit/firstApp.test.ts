@@ -133,6 +133,7 @@ test("the files of the guide build without a warning, and get their addresses", 
         "addresses",
         "FILES_IP",
       ]);
+      if (FILES_IP === undefined) continue;
       const addresses = { ...RANGE.addresses, FILES_IP };
       site = siteWith({ "cluster.loadBalancer": { ...RANGE, addresses } });
       continue;

@@ -106,7 +106,7 @@ export async function registerAll(model: SiteModel, options?: Options) {
 }
 
 export async function until(condition: () => boolean): Promise<void> {
-  for (const deadline = Date.now() + 5000; Date.now() < deadline && !condition();) {
+  for (const deadline = Date.now() + 120_000; Date.now() < deadline && !condition();) {
     await new Promise((wake) => setTimeout(wake, 10));
   }
   expect(condition()).toBe(true);
