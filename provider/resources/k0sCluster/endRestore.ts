@@ -1,6 +1,6 @@
 /** The last steps of commands/restore.ts. If a restore is interrupted, the next `up` does them. */
 import { namedMembers } from "../../../base/clusterConfig";
-import { errorText } from "../../../base/errors";
+import { errorText, ignoreUnreachable } from "../../../base/errors";
 import { kubeApiUrl } from "../../../clients/k0s/kubeconfig";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
@@ -47,10 +47,10 @@ export async function restartKubeletsAndEndRestore(
   const cluster = context.pool.cluster();
   const { name, endpoint = target.address } = cluster.config;
   await storeDataOfRecovery(context, target.host);
-  // The backup can be older than this policy.
+  // The backup can be older than this policy. Without an API, the run must reach its repair.
   await withKubeErrors(target.name, name, () =>
     denyReplacedWorkers(new KubeRestClient(cluster, context)),
-  );
+  ).catch(ignoreUnreachable);
   const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
   const guest = guestOf(context, target);
   await retryWhileLate(context, () => guest.endRestore(context));
