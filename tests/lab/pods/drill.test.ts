@@ -99,6 +99,8 @@ let password: string;
 
 const bucketSecrets = () => [password, OBJECT_STORE_KEY.secret, PING_URL];
 
+const agentDirectory = (vm: string) => `/var/lib/microvms/${vm}/etc/pulumi-microvm/agent`;
+
 /** The commit of the tree, and its uncommitted files. */
 const describeTree = () => site.gitOps.git("status", "--porcelain=v2", "--branch");
 
@@ -244,7 +246,7 @@ test("plain backup saves everything, also the new app", async () => {
   await inApp("notes", "echo newer >/data/text");
 });
 
-test("no namespace of an app has a key of the bucket", async () => {
+test("no Secret of the cluster has a key of the bucket", async () => {
   const secrets = await kubectl(
     "kc1",
     "get secrets -A -o custom-columns=:.metadata.namespace,:.data",
@@ -252,15 +254,21 @@ test("no namespace of an app has a key of the bucket", async () => {
   const holders = bucketSecrets().map((secret) =>
     secrets.split("\n").flatMap((row) => (row.includes(btoa(secret)) ? row.split(" ", 1) : [])),
   );
-  expect(holders).toEqual([["pulumi-microvm"], ["pulumi-microvm"], ["pulumi-microvm"]]);
+  expect(holders).toEqual([[], [], []]);
 });
 
-test("no secret of the stack, cluster or bucket is in a plain state, log or file", async () => {
+test("no secret of the stack, cluster or bucket is in a plain state, log or other file", async () => {
   const caKey = await on("kc1", "sed -n 3p /var/lib/k0s/pki/ca.key");
   const secrets = [...site.secrets, caKey, ...bucketSecrets().flatMap((one) => [one, btoa(one)])];
-  const found = [await searchOperator(secrets), await searchHost("hv2", secrets)];
+  const found = [await searchOperator(secrets)];
   for (const guest of ["kc1", "kw1", "kw2"]) found.push(await searchGuest(guest, secrets));
-  expect(found).toEqual(["", "", "", "", ""]);
+  expect(found).toEqual(["", "", "", ""]);
+
+  const ofAgents = ["kc1", "kw2"].flatMap((vm) =>
+    ["keys.sh", "settings.json"].map((name) => `${agentDirectory(vm)}/${name}`),
+  );
+  expect((await searchHost("hv2", secrets)).split("\n").sort()).toEqual(ofAgents);
+  expect(await on("hv2", `stat -c '%U %a' ${agentDirectory("kw2")}`)).toBe("root 700");
 });
 
 test("on a healthy site, recover changes nothing", async () => {
@@ -376,6 +384,14 @@ test("the controller's host dies: one edit and one command bring all back", asyn
   expectScreen("docs/troubleshooting.md", "dead-host", status.slice(status.search(/^fault /m)));
   expectScreen("docs/recovery.md", "recover-plan", plan);
   expectScreen("docs/recovery.md", "recover-result", text.slice(text.search(/^\w+ is recovered/m)));
+});
+
+test("the new worker holds its name against the one that it has replaced", async () => {
+  await until("its generation", 120, async () => {
+    const holders = await kubectl("kc1", "get nodes -l pulumi-microvm/generation=1 -o name");
+    expect(holders).toBe("node/kw2");
+    return true;
+  });
 });
 
 test("the database that was running is back from the bucket, intact and running", async () => {

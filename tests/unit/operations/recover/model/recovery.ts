@@ -61,7 +61,7 @@ export const newCounts = () => ({
   setAside: 0,
   /** Recoveries that no fact could keep from taking an abandoned VM. */
   misled: 0,
-  /** Before a rehearsal: claims that got their newest data, and those for which it was only named. */
+  /** Before a rehearsal: claims that got their newest data, and those that only had it named. */
   given: 0,
   named: 0,
   /** Claims that a plan has found owed, and apps with two claims that got backups. */
