@@ -149,7 +149,7 @@ test.each([
   const successor = await markSuccessor();
   if (isEarlier) removeIdentity();
   if (isLost) forgetVm();
-  const refusal = /the site has replaced this kc1: a recovery has recorded[^]*recover/;
+  const refusal = /the site has replaced this kc1: a recovery .* has recorded[^]*recover/;
   await expect(stack.refresh().then(() => stack.dryRun(FIRST))).rejects.toThrow(refusal);
   await expect(stack.up(FIRST)).rejects.toThrow(refusal);
   expect(runningOn()).toEqual([]);
