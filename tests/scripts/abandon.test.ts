@@ -235,7 +235,7 @@ describe("with a bucket", () => {
   test("its marks refuse a takeover, and so does a bucket that cannot be read", async () => {
     forgetVm();
     serveMarks("kc1=1/ab/0/0");
-    await expect(stack.up(FIRST)).rejects.toThrow("the site has replaced this kc1");
+    await expect(stack.up(FIRST)).rejects.toThrow("the site may have replaced this kc1");
     serveMarks();
     await expect(stack.up(FIRST)).rejects.toThrow(/only the bucket[^]*recover --keep kc1 --skip/);
   });

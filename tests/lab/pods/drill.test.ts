@@ -7,7 +7,6 @@ import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } f
 import { dirname, join, relative } from "node:path";
 import { checkout } from "../../../lab/paths";
 import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
-import { labEnvironment } from "../../../lab/stack/environment";
 import { blocks, section } from "../../documents";
 import { asScreen, expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
@@ -24,8 +23,10 @@ import {
   failing,
   ok,
   on,
+  outputOf,
   prepareStack,
   program,
+  pulumi,
   resultOf,
   startCli,
   until,
@@ -57,6 +58,7 @@ const CLAIMS = ["shop/data", "shop/data-archive", "hello/visits", "bank/ledger"]
 const AT_FIRST = { "vms.kc1.hypervisor": "hv2" };
 const MORE_MEMORY = { ...AT_FIRST, "vms.kw2.memory": "256MiB" };
 const SETTINGS_FILE = join(checkout, `Pulumi.${STACK_NAME}.yaml`);
+const VARIABLE = "$PULUMI_CONFIG_PASSPHRASE";
 const OUTSIDE_CI = ["CI=", "GITHUB_SHA=", "GITHUB_EVENT_PATH="];
 /** What a terminal shows besides stdout: the question, and the last line of the run. */
 const LINES_OF_RUN = 2;
@@ -157,7 +159,10 @@ test("backup setup saves the cluster and each PVC, and checks them, in 40 lines"
   expect(await countPings()).toBe(1);
   expect(describeTree()).toBe(tree);
   expect(await checkLastBackup(SQLITE, password, "moment")).toBe("intact");
-  const screen = stdout.replace(/\S*\/lab\.yaml/g, "stacks/lab.yaml");
+  // The manual shows a stack with a passphrase, and this one has a stand-in for Vault.
+  const screen = stdout
+    .replace(/\S*\/lab\.yaml/g, "stacks/lab.yaml")
+    .replace(/the access to .* backupPassphrase/, () => `the passphrase, which is in ${VARIABLE}`);
   expectScreen("docs/backups.md", "setup", screen);
   expect(asScreen(screen).trim().split("\n").length + LINES_OF_RUN).toBeLessThanOrEqual(40);
 });
@@ -404,11 +409,11 @@ test("the database that was running is back from the bucket, intact and running"
 soakTest(
   "after a fire, the bucket, its keys, the passphrase and the SSH key are enough",
   async () => {
+    const passphrase = (await outputOf(pulumi("config", "get", "backupPassphrase", STACK))).trim();
     await reinstallHosts("hv1", "hv2");
     await loseState();
     const tree = describeTree();
     const target = join(site.gitOps.directory, "restored");
-    const passphrase = labEnvironment()["PULUMI_CONFIG_PASSPHRASE"] ?? "";
     await withRestic(passphrase, `restic restore latest --target ${target}`, ".site");
     // The lab's project is this checkout, so only its settings are replaced, beside the tree.
     for (const path of [SETTINGS_FILE, site.gitOps.tree]) {
