@@ -23,7 +23,7 @@ test("every option has a type, a description and an example, also in submodules"
       arguments = { inherit (t) lib pkgs; config = throw "no config"; options = { }; };
       optionsOf = module:
         (t.lib.evalModules {
-          modules = [ { inherit (import module arguments) options; } ];
+          modules = [ { options = (import module arguments).options or { }; } ];
         }).options;
       modules = builtins.attrValues t.ours
         ++ concatMap (name: (import t.ours.\${name} arguments).imports)
