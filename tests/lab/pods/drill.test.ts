@@ -262,7 +262,7 @@ test("no Secret of the cluster has a key of the bucket", async () => {
   expect(holders).toEqual([[], [], []]);
 });
 
-test("no secret of the stack, cluster or bucket is in a plain state, log or other file", async () => {
+test("no secret of the stack, cluster or bucket is in a plain state, log or file", async () => {
   const caKey = await on("kc1", "sed -n 3p /var/lib/k0s/pki/ca.key");
   const secrets = [...site.secrets, caKey, ...bucketSecrets().flatMap((one) => [one, btoa(one)])];
   const found = [await searchOperator(secrets)];
