@@ -41,7 +41,7 @@ export async function readRepositoryIds(objects: ObjectApi): Promise<Record<stri
   return entries.parse(JSON.parse(ids));
 }
 
-/** Whether the owner has excluded the PVC, or it ends with its pod. */
+/** Whether the owner has excluded the PVC, or it ends with its pod or job. */
 export function needsNoBackup(
   claim: KubePvc,
   { excludedNamespaces }: Pick<BackupSettings, "excludedNamespaces">,

@@ -3,8 +3,9 @@
  *
  * The record of shop/db is the binding of an admission policy, which selects only that name. The
  * policy forbids Kubernetes to choose or provision a volume for it. So shop/db stays Pending, and
- * so does each pod that needs it, until handOver.ts names its volume. That holds whoever creates
- * the PVC, and however often: also before its namespace exists, and after Helm has rolled back.
+ * so does each pod that needs it, until handOver.ts names its volume. It does not matter who
+ * creates the PVC, or how often. The record can exist before the namespace, and outlives a rollback
+ * of Helm.
  *
  * A volume with a `claimRef` would hold only the first PVC of that name, and only one that fits
  * its size and its access modes.

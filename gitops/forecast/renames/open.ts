@@ -1,5 +1,5 @@
 /**
- * Decides what becomes of the renames that an earlier run has begun and not ended.
+ * Decides the next step of each rename that an earlier run has left unfinished.
  *
  * An example: a run that renames the namespace `shop` to `store` is killed. If the tree still has
  * `store`, the next run goes on. If the tree has `shop` again, each volume goes back to its PVC.

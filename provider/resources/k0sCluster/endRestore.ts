@@ -50,7 +50,11 @@ export async function restartKubeletsAndEndRestore(
   // The backup can be older than this policy. Without an API, the run must reach its repair.
   await withKubeErrors(target.name, name, () =>
     denyReplacedWorkers(new KubeRestClient(cluster, context)),
-  ).catch(ignoreUnreachable);
+  ).catch((error: unknown) => {
+    ignoreUnreachable(error);
+    const what = "the restored cluster may admit a worker that a recovery has replaced";
+    context.log.warning(context.urn, `${what}: ${errorText(error)}`);
+  });
   const failed = await restartAll(context, kubelets, kubeApiUrl(endpoint));
   const guest = guestOf(context, target);
   await retryWhileLate(context, () => guest.endRestore(context));
