@@ -117,6 +117,8 @@ const providerNotice = z.discriminatedUnion("kind", [
     /** The step makes, finishes or undoes the move of its VM. */
     isMove: z.literal(true).exactOptional(),
   }),
+  // What a resource of a Site will do, for people: `explain` of the resource.
+  notice("explanation", { text: z.string() }),
   notice("cluster", clusterPlan.shape),
   notice("flux", fluxPlanSchema.shape),
   // The Services that a resource makes unreachable when it takes members of the cluster down.

@@ -14,6 +14,9 @@ export function expectRegistration(resource: pulumi.Resource): void {
   resources.push(resource);
 }
 
+/** All resources so far, apart from components and providers. */
+export const expectedResources = (): pulumi.Resource[] => [...resources];
+
 function exitIfStuck(): void {
   const stack = pulumi.getStackResource();
   if (stack === undefined) return;

@@ -1,6 +1,6 @@
 /** The plan of the k0s cluster in a comment. Without a cluster that changes, nothing. Pure. */
 import type { ClusterPlan, ClusterStep } from "../../../contract/notices";
-import { code, safeLine } from "../../terminal/escape";
+import { code } from "../../terminal/escape";
 import type { CommentSection } from "./sections";
 
 export function clusterHeadlineParts(cluster: ClusterPlan | undefined): string[] {
@@ -16,26 +16,6 @@ export function clusterStepsSection(cluster: ClusterPlan | undefined): CommentSe
   const { unread, remark, steps } = cluster;
   const said = [...given(unread), ...given(remark)].map((text) => `${code(text, MAX_TEXT)}\n\n`);
   return { head: said.join(""), items: steps.map(item) };
-}
-
-/** The lines of a terminal. `detailsOf`: what happens to the VMs of a step. */
-export function clusterPlanLines(
-  cluster: ClusterPlan | undefined,
-  detailsOf: (step: ClusterStep) => string[],
-): string[] {
-  if (cluster === undefined) return [];
-  const { name, steps, unread, remark } = cluster;
-  const note = (text: string): string => safeLine(`cluster ${name}: ${text}`, MAX_TEXT);
-  return [
-    ...given(unread).map(note),
-    ...(steps.length === 0 ? [] : [`cluster ${name}:`]),
-    ...steps.flatMap((step, index) => [
-      `  ${index + 1}. ${safeLine(step.text, MAX_TEXT)}`,
-      ...step.blockers.map((blocker) => `     blocked: ${safeLine(blocker, MAX_TEXT)}`),
-      ...detailsOf(step).map((line) => `     ${line}`),
-    ]),
-    ...given(remark).map(note),
-  ];
 }
 
 const MAX_TEXT = 600;

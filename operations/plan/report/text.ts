@@ -3,14 +3,14 @@ import { isUserResourceUrn } from "../../../base/urn";
 import { keepDeletedClaimRemedy } from "../../../clients/kube/deletedClaims";
 import { describeClaimLoss } from "../../../contract/deletedClaims";
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../../contract/fluxPlanText";
-import { serviceOutageLines } from "../../../contract/outages";
+import { plannedEffectLines } from "../../../contract/planLines";
+import type { MachineLine } from "../../../contract/planLines";
 import { isComponentUrn } from "../../pulumi/urn";
 import { unretainedText } from "../../status/volumesText";
 import { safeLine } from "../../terminal/escape";
 import type { Terminal } from "../../terminal/terminal";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../model";
 import { isDeletion } from "../plan";
-import { clusterPlanLines } from "./cluster";
 import type { RunInfo } from "./comment";
 import { problemText } from "./failure";
 import { allFluxChanges } from "./flux";
@@ -64,12 +64,9 @@ export function formatPlanSummary(
         `${losesData ? paint("red", "data lost") : "volume"} ${volume}: ${safeLine(text)}`,
     ),
     ...warningLines(urgentWarnings(model), paint),
-    ...machineLines(model, paint),
-    ...serviceOutageLines(model.unreachableServices ?? []).map(
-      (line) => `${paint("yellow", "can be unreachable")} ${safeLine(line, MAX_TEXT)}`,
-    ),
-    ...serviceOutageLines(model.stoppedApps ?? []).map(
-      (line) => `${paint("yellow", "app stops")} ${safeLine(line, MAX_TEXT)}`,
+    ...plannedEffectLines(
+      { ...model, machines: machineLines(model, paint) },
+      { alert: (words) => paint("yellow", words), safe: (text) => safeLine(text, MAX_TEXT) },
     ),
     ...(model.newAddOns ?? []).map(({ name, text }) => `new add-on ${name}: ${safeLine(text)}`),
     ...ofFlux.slice(ofData.length),
@@ -138,18 +135,14 @@ const WORDS: Partial<Record<MachineEffect, string>> = {
   reboot: "reboot",
 };
 
-/** Each machine once: a member below its last step of the cluster, and then the others. */
-function machineLines({ machines, cluster }: PreviewModel, paint: Paint): string[] {
-  const shown = machines.filter(({ effect }) => effect in WORDS);
-  const stepOf = ({ kind, name }: PlannedMachine) =>
-    cluster?.steps.findLast(({ names }) => kind === "VM" && names.includes(name));
-  const ofMembers = clusterPlanLines(cluster, (step) =>
-    shown
-      .filter((machine) => stepOf(machine) === step)
-      .map((machine) => machineLine(machine, paint, step.names.length > 1)),
-  );
-  const others = shown.filter((machine) => stepOf(machine) === undefined);
-  return [...ofMembers, ...others.map((machine) => machineLine(machine, paint, true))];
+function machineLines({ machines }: PreviewModel, paint: Paint): MachineLine[] {
+  return machines
+    .filter(({ effect }) => effect in WORDS)
+    .map((machine) => ({
+      vm: machine.kind === "VM" ? machine.name : undefined,
+      text: machineLine(machine, paint, true),
+      withoutName: machineLine(machine, paint, false),
+    }));
 }
 
 function machineLine(machine: PlannedMachine, paint: Paint, isNamed: boolean): string {

@@ -1,0 +1,49 @@
+/**
+ * Prints the plan in one block at the end of a plain `pulumi preview`. Our own commands print it
+ * from the same notices, so their runs get no block.
+ */
+import { errorText } from "../contract/errors";
+import type { FluxPlan } from "../contract/fluxPlan";
+import { NOTICES_FILE_ENV } from "../contract/notices";
+import { READ_PLAN_TOKEN, providerPlanSchema } from "../contract/readPlan";
+import type { ProviderPlan } from "../contract/readPlan";
+import { textAt } from "../gitops/tree/json";
+import { buildPlanBlock } from "./planBlock";
+import { askEngine, unwrapPulumiSecrets } from "./sdk/lastState";
+import * as pulumi from "./sdk/pulumi";
+import { awaitRegistrations } from "./sdk/registration";
+import { expectedResources } from "./sdk/unfinished";
+
+const fluxPlans: FluxPlan[] = [];
+
+/** Call it before the resource that gives the commit to Flux is registered. */
+export function addFluxPlan(plan: FluxPlan): void {
+  fluxPlans.push(plan);
+}
+
+/** Call it when the site has constructed all its resources. */
+export function printPlanAtEnd(site: pulumi.Resource, provider: pulumi.ProviderResource): void {
+  if ((process.env[NOTICES_FILE_ENV] ?? "") !== "") return;
+  void awaitRegistrations(expectedResources())
+    .then(() => printPlan(site, provider))
+    .catch((error: unknown) => pulumi.log.warn(`the plan is not shown: ${errorText(error)}`));
+}
+
+async function printPlan(site: pulumi.Resource, provider: pulumi.ProviderResource): Promise<void> {
+  const flux = fluxPlans.splice(0);
+  if (!pulumi.isDryRun() && flux.length === 0) return;
+  const { losses, effects } = buildPlanBlock(await readProviderPlan(provider), flux);
+  // An update repeats only the losses: with `--skip-preview`, nothing else names them.
+  const lines = pulumi.isDryRun() ? [...losses, ...effects] : losses;
+  if (lines.length === 0) return;
+  await (losses.length > 0 ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), site);
+}
+
+/** A provider whose configuration is not known yet gives no answer, and has planned nothing. */
+async function readProviderPlan(resource: pulumi.ProviderResource): Promise<ProviderPlan> {
+  const provider = (await pulumi.ProviderResource.register(resource)) ?? "";
+  const result = await askEngine(READ_PLAN_TOKEN, {}, { provider });
+  const answer = textAt(unwrapPulumiSecrets(result?.toJavaScript()), "answer");
+  if (answer === "") return { notices: "", targeted: [] };
+  return providerPlanSchema.parse(JSON.parse(answer));
+}
