@@ -1,10 +1,7 @@
 /** The backup of the user's Git repository: which directories it takes, and what opens it. */
 import { realpathSync } from "node:fs";
-import { dirname, extname, resolve } from "node:path";
-import { parse } from "yaml";
-import { z } from "zod";
-import { tryReadFile } from "../base/files";
-import { findProjectFile } from "../base/project";
+import { dirname } from "node:path";
+import { readStackSettings } from "../base/stackSettings";
 import { digestWorkingFiles, findRepositoryTop } from "../clients/git/workingFiles";
 import type { Checkouts } from "../clients/git/workingFiles";
 import { unlessThrown } from "../contract/errors";
@@ -28,17 +25,18 @@ export function registerSiteBackup(
   options: pulumi.CustomResourceOptions,
 ): void {
   const passphrase = new pulumi.Config().getSecret(SITE_PASSPHRASE_SECRET);
-  void findCheckouts(model).then(async (checkouts) => {
+  const settings = readStackSettings({ directory: projectDirectory(), stack: pulumi.getStack() });
+  void findCheckouts(model, settings.file).then(async (checkouts) => {
     // The provider then makes a backup in each `up`, or warns of the cause.
     const files = await digestWorkingFiles(checkouts).catch(() => UNREADABLE_FILES);
-    const hasStackPassphrase = readYamlText(checkouts.settingsFile, "encryptionsalt") !== undefined;
+    const hasStackPassphrase = settings.hasPassphrase;
     const args = { ...bucket, ...checkouts, files, hasStackPassphrase, passphrase };
     new SiteBackup("repository", args, options);
   });
 }
 
 /** The project and its GitOps tree. The flake and the site file count only in its repository. */
-async function findCheckouts(model: SiteModel): Promise<Checkouts> {
+async function findCheckouts(model: SiteModel, settingsFile: string): Promise<Checkouts> {
   const project = projectDirectory();
   const own = await findRepositoryTop(project);
   const isInOwn = async (directory: string): Promise<boolean> =>
@@ -51,7 +49,7 @@ async function findCheckouts(model: SiteModel): Promise<Checkouts> {
   if (flake !== undefined && (await isInOwn(flake))) directories.add(flake);
   return {
     directories: [...directories],
-    settingsFile: findSettingsFile(project),
+    settingsFile,
     siteFile: site !== undefined && (await isInOwn(dirname(site))) ? site : undefined,
   };
 }
@@ -63,17 +61,4 @@ const findRealPath = (path: string | undefined): string | undefined =>
 function localFlakePath(reference: string): string | undefined {
   const [, scheme, path] = /^(path:|git\+file:)?(\/[^?]*)/.exec(reference) ?? [];
   return scheme === undefined || path === undefined ? path : decodeFlakePath(path);
-}
-
-/** Pulumi.STACK.yaml, where Pulumi looks for it. */
-function findSettingsFile(project: string): string {
-  const projectFile = findProjectFile(project) ?? resolve(project, "Pulumi.yaml");
-  const directory = readYamlText(projectFile, "stackConfigDir") ?? ".";
-  return resolve(project, directory, `Pulumi.${pulumi.getStack()}${extname(projectFile)}`);
-}
-
-function readYamlText(file: string, key: string): string | undefined {
-  const keys = z.record(z.string(), z.unknown()).catch({});
-  const value = keys.parse(unlessThrown((): unknown => parse(tryReadFile(file) ?? "")))[key];
-  return typeof value === "string" ? value : undefined;
 }

@@ -9,13 +9,14 @@ import type { ChildProcess } from "node:child_process";
 import { randomInt } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
-import { extname, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import { parse, stringify } from "yaml";
 import { z } from "zod";
 import { tryReadFile } from "../../base/files";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
 import { findProjectFile, shownPath } from "../../base/project";
+import { readStackSettings } from "../../base/stackSettings";
 import { PollAgain, poll, retry } from "../../base/wait";
 import { pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
 import type { EngineRun } from "../pulumi/engine";
@@ -37,7 +38,6 @@ const PACE = { attempts: 6, pauseMs: () => randomInt(50, 800) };
 
 const project = z.object({
   name: z.string(),
-  stackConfigDir: z.string().default("."),
   backend: z.object({ url: z.string() }).optional().catch(undefined),
 });
 const encryption = z.union([
@@ -111,11 +111,11 @@ export class CopyStackBackend {
         `${directory} has no Pulumi.yaml`,
         "Run it in your repository, or pass -C DIRECTORY.",
       );
-    const { name, stackConfigDir, backend } = project.parse(parse(readFileSync(file, "utf8")));
+    const { name, backend } = project.parse(parse(readFileSync(file, "utf8")));
     writeFileSync(join(scratch, "Pulumi.yaml"), stringify({ name, runtime: "nodejs" }));
     const base = bareStackName(stack);
     const { url, env } = await loginOf(directory, backend?.url);
-    const settings = join(directory, stackConfigDir, `Pulumi.${base}${extname(file)}`);
+    const settings = readStackSettings({ directory, stack }).file;
     const prefix = stack.slice(0, -base.length);
     const isCloud = /^https?:/.test(url);
     return new CopyStackBackend(

@@ -1,13 +1,10 @@
 /** Reads and writes the configuration of a stack. */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { tryReadFile } from "../../base/files";
 import { findProjectFile, nearestProject } from "../../base/project";
 import { urnPrefixForStack } from "../../base/urn";
 import { errorText, unlessThrown } from "../../contract/errors";
-import { isJsonMap } from "../../contract/json";
 import { useSavedPassphrase } from "../terminal/passphrase";
 import { bareStackName } from "../terminal/target";
 import type { StackFlags } from "../terminal/target";
@@ -66,37 +63,6 @@ export async function setStackSecret(flags: StackFlags, key: string, input: stri
 /** For a value that is no secret. Pulumi masks each secret in all messages, also inside words. */
 export async function setStackValue(flags: StackFlags, key: string, input: string): Promise<void> {
   await pulumiStdout(flags, ["config", "set", "--plaintext", key], { input });
-}
-
-const settingsFile = z
-  .object({
-    encryptionsalt: z.string().optional(),
-    config: z.record(z.string(), z.unknown()).nullish(),
-  })
-  .catch({});
-
-export interface StackSettings {
-  exists: boolean;
-  hasPassphrase: boolean;
-  /** Without the name of the project. */
-  keys: string[];
-  secretKeys: string[];
-}
-
-/** What Pulumi.STACK.yaml shows without a run of Pulumi. A missing file has nothing. */
-export function readStackSettings({ directory, stack }: StackFlags): StackSettings {
-  const text = tryReadFile(join(directory, `Pulumi.${bareStackName(stack)}.yaml`));
-  const { encryptionsalt, config } = settingsFile.parse(
-    unlessThrown((): unknown => parse(text ?? "")),
-  );
-  const entries = Object.entries(config ?? {});
-  const nameOf = ([key]: [string, unknown]): string => key.slice(key.indexOf(":") + 1);
-  return {
-    exists: text !== undefined,
-    hasPassphrase: encryptionsalt !== undefined,
-    keys: entries.map(nameOf),
-    secretKeys: entries.filter(([, value]) => isJsonMap(value) && "secure" in value).map(nameOf),
-  };
 }
 
 /** How each URN of the stack begins. */

@@ -1,10 +1,10 @@
 /** The stack of a recovery on a new machine. Pulumi decrypts its settings only for a stack. */
-import { existsSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { relative } from "node:path";
 import { parseDocument } from "yaml";
 import { tryReadFile } from "../../base/files";
 import { findProjectFile } from "../../base/project";
+import { readStackSettings } from "../../base/stackSettings";
 import { stackSecrets } from "../pulumi/config";
 import { pulumiStdout, tryPulumi } from "../pulumi/runner";
 import { listStackNames } from "../pulumi/stacks";
@@ -51,22 +51,14 @@ const hasOwnBackend = (directory: string): boolean =>
 async function createIfMissing({ directory, stack }: StackFlags): Promise<boolean> {
   const name = bareStackName(stack);
   if ((await listStackNames(directory)).map(bareStackName).includes(name)) return false;
-  const settings = `Pulumi.${name}.yaml`;
-  if (!existsSync(join(directory, settings))) {
+  const settings = readStackSettings({ directory, stack });
+  if (!settings.exists) {
     failUsage(
-      `the backend has no stack ${name}, and the repository has no ${settings}`,
+      `the backend has no stack ${name}, and the repository has no ${relative(directory, settings.file)}`,
       "Check the name of the stack, or get that file from Git.",
     );
   }
-  const provider = `--secrets-provider=${readSecretsProvider(join(directory, settings))}`;
+  const provider = `--secrets-provider=${settings.secretsProvider}`;
   await pulumiStdout({ directory, stack }, ["stack", "init", "--no-select", provider]);
   return true;
-}
-
-/** With another provider, `stack init` would replace the key of all secrets in the file. */
-function readSecretsProvider(file: string): string {
-  const settings = parseDocument(readFileSync(file, "utf8"));
-  const stated = settings.get("secretsprovider");
-  if (typeof stated === "string") return stated;
-  return settings.has("encryptionsalt") ? "passphrase" : "default";
 }

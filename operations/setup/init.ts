@@ -5,11 +5,11 @@
 import { existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
+import { readStackSettings } from "../../base/stackSettings";
 import { isSiteModule } from "../../base/project";
 import { BACKUP_SECRETS } from "../../contract/backups";
 import { pulumiProjectCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
-import { readStackSettings } from "../pulumi/config";
 import { tryPulumi } from "../pulumi/runner";
 import { readSelectedStack } from "../pulumi/selection";
 import { withCliTarget, setAdviceTarget } from "../terminal/advice";

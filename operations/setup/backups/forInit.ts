@@ -1,8 +1,9 @@
 /** The part of `backup setup` that `init` does, so that the first `up` ends with backups. */
+import { readStackSettings } from "../../../base/stackSettings";
 import { toResticCredentials } from "../../../contract/backups";
 import { PING_VARIABLE } from "../../../contract/firstBackups";
 import type { SiteModel } from "../../../site/model";
-import { readStackSettings, setStackSecret } from "../../pulumi/config";
+import { setStackSecret } from "../../pulumi/config";
 import { noClusterError } from "../../stack/cluster";
 import { ask, askForSecret } from "../../terminal/question";
 import type { Terminal } from "../../terminal/terminal";

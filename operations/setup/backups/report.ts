@@ -1,10 +1,10 @@
 /** The last lines of `backup setup`. */
+import { readStackSettings } from "../../../base/stackSettings";
 import { shownPath } from "../../../base/project";
 import { pulumiCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { NO_MONITOR, NO_MONITOR_REMEDY, describeWhatToKeep } from "../../../contract/firstBackups";
 import { SITE_PASSPHRASE_SECRET } from "../../../contract/siteBackup";
-import { readStackSettings } from "../../pulumi/config";
 import { bareStackName } from "../../terminal/target";
 import type { StackFlags } from "../../terminal/target";
 import type { BackupSetUpPlan } from "./settings";

@@ -1,16 +1,12 @@
 /** The secrets of the backups, and the variables in which the user passes them. */
 import { randomBytes } from "node:crypto";
+import { readStackSettings } from "../../../base/stackSettings";
 import { BACKUP_SECRETS } from "../../../contract/backups";
 import type { BucketSecrets } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { PING_VARIABLE } from "../../../contract/firstBackups";
 import { list } from "../../../contract/plural";
-import {
-  readConfigValue,
-  readStackSettings,
-  setStackSecret,
-  setStackValue,
-} from "../../pulumi/config";
+import { readConfigValue, setStackSecret, setStackValue } from "../../pulumi/config";
 import { pulumiStdout } from "../../pulumi/runner";
 import { failUsage } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";

@@ -1,5 +1,6 @@
 /** The keys of the site and the secrets of the stack that `backup setup` and `init` write. */
 import { randomBytes } from "node:crypto";
+import { readStackSettings } from "../../../base/stackSettings";
 import { tryGit } from "../../../base/git";
 import {
   TRIVIAL_PASSPHRASE,
@@ -20,7 +21,7 @@ import {
 import type { BackupSiteKeys, SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import type { StackSite } from "../../../site/stack";
-import { readStackSettings, setStackSecret, stackSecrets } from "../../pulumi/config";
+import { setStackSecret, stackSecrets } from "../../pulumi/config";
 import { noClusterError } from "../../stack/cluster";
 import { failUsage } from "../../terminal/errors";
 import type { StackFlags } from "../../terminal/target";

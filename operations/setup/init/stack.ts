@@ -2,11 +2,12 @@
 import { randomBytes } from "node:crypto";
 import { chmodSync, existsSync, mkdirSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { homedir } from "node:os";
-import { dirname, join, resolve } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { z } from "zod";
 import { tryReadFile } from "../../../base/files";
 import { TRIVIAL_PASSPHRASE, isTrivialPassphrase } from "../../../base/passphrase";
 import { isProgramMissing } from "../../../base/process";
+import { readStackSettings } from "../../../base/stackSettings";
 import { pulumiProjectCommand } from "../../../contract/commands";
 import { pulumiStdout } from "../../pulumi/runner";
 import { listStackNames } from "../../pulumi/stacks";
@@ -98,8 +99,9 @@ export async function ensureStack(
   stack: string,
   isUnused: boolean,
 ): Promise<void> {
-  const settings = `Pulumi.${bareStackName(stack)}.yaml`;
-  if (existsSync(join(cwd, settings))) return selectStack(cwd, stack, settings);
+  const found = readStackSettings({ directory: cwd, stack });
+  const settings = relative(cwd, found.file);
+  if (found.exists) return selectStack(cwd, stack, settings);
   if (!isLoggedInToPulumi()) await pulumiStdout({ directory: cwd }, ["login", "--local"]);
   const create = ["stack", "init", "--secrets-provider=passphrase"];
   // If `stack init` cannot read an existing state in S3, it replaces it with an empty one.
