@@ -92,6 +92,12 @@ function listReachableMembers({ vms, hypervisors }: SiteModel): string[] {
     .sort();
 }
 
+/** An imported worker lacks our units, and one with onNextBoot may run an earlier system. */
+const listWatchedWorkers = ({ vms }: SiteModel): string[] =>
+  vms
+    .filter((vm) => vm.role?.includes("worker") && !vm.import && vm.updatePolicy !== "onNextBoot")
+    .map(({ hostName }) => hostName);
+
 /** Returns the resource, unless the site has no bucket or is a temporary cluster. */
 export function registerBackups(
   model: SiteModel,
@@ -123,6 +129,7 @@ export function registerBackups(
       clusterSchedule: cluster.backup.schedule,
       excludedNamespaces: bucket.excludeNamespaces,
       stoppedMembers: listStoppedMembers(model),
+      watchedWorkers: listWatchedWorkers(model),
       members: listReachableMembers(model),
       giteaClaim: giteaClaimInSite(model),
     },
@@ -131,7 +138,7 @@ export function registerBackups(
       dependsOn: after,
       deletedWith: resource,
       // A stopped cluster takes no change, so its lists of members wait for the start.
-      ignoreChanges: stopsApi(model.vms) ? ["stoppedMembers", "members"] : [],
+      ignoreChanges: stopsApi(model.vms) ? ["stoppedMembers", "watchedWorkers", "members"] : [],
     },
   );
   if (isTemporary) return undefined;

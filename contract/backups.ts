@@ -70,6 +70,8 @@ export const backupSettingsSchema = z.object({
   clusterSchedule: z.enum(["none", "hourly", "daily", "weekly"]),
   /** The host names of the members that may be down on purpose. */
   stoppedMembers: z.array(z.string()).default([]),
+  /** The host names of the workers that must report on their disks. */
+  watchedWorkers: z.array(z.string()).optional(),
   /** NAMESPACE/NAME of the PVC of our own Gitea. `up` fills a new volume of it. */
   giteaClaim: z.string().optional(),
 });

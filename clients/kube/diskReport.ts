@@ -21,11 +21,15 @@ import type { KubeNode } from "./objects";
 
 export const DISK_REPORT_ANNOTATION = "pulumi-microvm/disks";
 const MAX_NAMES = 12;
+/** A worker renews its report every ten minutes. */
+const SILENCE_MS = 3_600_000;
 
 export interface DiskReport {
   node: string;
   /** In ms, by the worker's clock. Absent if it has never reported, or has measured no disk. */
   time?: number;
+  /** In ms. Absent if the node is down. */
+  readySince?: number;
   shortages: DiskShortage[];
   inMemory: string[];
   lacksRoom: boolean;
@@ -33,10 +37,10 @@ export interface DiskReport {
   unsaved: string[];
 }
 
-type ReportingNode = Pick<KubeNode, "name" | "annotations">;
+type ReportingNode = Pick<KubeNode, "name" | "annotations" | "readySince">;
 
 /** The report is empty for a worker without our modules, such as an imported one. */
-export function parseDiskReport({ name, annotations }: ReportingNode): DiskReport {
+export function parseDiskReport({ name, annotations, readySince }: ReportingNode): DiskReport {
   const lines = (annotations[DISK_REPORT_ANNOTATION] ?? "").split("\n").map(printable);
   const values = (key: string): string[] =>
     lines.filter((line) => line.startsWith(`${key} `)).map((line) => line.slice(key.length + 1));
@@ -45,6 +49,7 @@ export function parseDiskReport({ name, annotations }: ReportingNode): DiskRepor
   return {
     node: name,
     ...(disks.length > 0 && Number.isFinite(time) && { time }),
+    ...(readySince !== undefined && { readySince }),
     shortages: disks.flatMap(judgeDiskLine),
     inMemory: values("memory"),
     lacksRoom: values("room").includes("lacking"),
@@ -52,6 +57,13 @@ export function parseDiskReport({ name, annotations }: ReportingNode): DiskRepor
     unsaved: values("unsaved"),
   };
 }
+
+/** Whether a worker that should report has run for an hour without a measurement. */
+export const isDiskWatchSilent = ({ time = 0, readySince }: DiskReport, now: number): boolean =>
+  readySince !== undefined && now - Math.max(time, readySince) > SILENCE_MS;
+
+export const describeSilentDiskWatch = (worker: string): string =>
+  `the unit k0s-disk-watch of ${worker} has not measured its disks for an hour`;
 
 function judgeDiskLine(line: string): DiskShortage[] {
   const [space, inodes, ...place] = line.split(" ");

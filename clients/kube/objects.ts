@@ -35,6 +35,8 @@ function deletableOf({
 export interface KubeNode extends DeletionState {
   name: string;
   isReady: boolean;
+  /** In ms, if it is Ready. */
+  readySince?: number;
   /** Why the node is not Ready, as its kubelet or Kubernetes reports it. */
   notReady?: string;
   /** Its kubelet is short of space or inodes. */
@@ -61,6 +63,12 @@ const taint = z.object({
   effect: z.string(),
   timeAdded: z.coerce.date().optional(),
 });
+const nodeCondition = z.object({
+  type: z.string(),
+  status: z.string(),
+  message: z.string().optional(),
+  lastTransitionTime: z.string().nullish(),
+});
 const node = z.object({
   metadata: z
     .object({
@@ -76,9 +84,7 @@ const node = z.object({
     .optional(),
   status: z
     .object({
-      conditions: z
-        .array(z.object({ type: z.string(), status: z.string(), message: z.string().optional() }))
-        .optional(),
+      conditions: z.array(nodeCondition).optional(),
       addresses: z.array(z.object({ address: z.string() })).optional(),
       nodeInfo: z.object({ kubeletVersion: z.string(), bootID: z.string().optional() }).optional(),
     })
@@ -93,6 +99,8 @@ export function parseKubeNode(object: unknown): KubeNode {
   return {
     name: metadata?.name ?? "",
     isReady,
+    ...(isReady &&
+      ready.lastTransitionTime && { readySince: Date.parse(ready.lastTransitionTime) }),
     ...(pressure?.status === "True" && { hasDiskPressure: true }),
     ...(!isReady && ready?.message !== undefined && { notReady: printable(ready.message) }),
     isUnschedulable: spec?.unschedulable === true,

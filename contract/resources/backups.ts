@@ -34,6 +34,9 @@ export const inputs = bucketInputs.extend({
     .describe("none, hourly, daily or weekly: the backups of the cluster."),
   excludedNamespaces: z.array(z.string()).describe("Namespaces whose PVCs get no backups."),
   stoppedMembers: z.array(z.string()).describe("Host names of members that may be down."),
+  watchedWorkers: settings.watchedWorkers.describe(
+    "Host names of workers that must report on their disks.",
+  ),
   members: z
     .array(z.string())
     .optional()

@@ -596,6 +596,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     excludedNamespaces?: unknown;
     /** Host names of members that may be down. */
     stoppedMembers?: unknown;
+    /** Host names of workers that must report on their disks. */
+    watchedWorkers?: unknown;
     /** HOST/VM of each member that can be reached. A change brings it the agent and keys. */
     members?: unknown;
     /** NAMESPACE/NAME of the PVC of the site's Gitea. */
@@ -996,8 +998,8 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   Backups: [
     "repository", "region", "ca", "password", "accessKey", "secretKey", "retention", "cluster",
     "caFingerprint", "isTemporary", "pingUrl", "pvcSchedule", "checkSchedule", "checkDays",
-    "clusterSchedule", "excludedNamespaces", "stoppedMembers", "members", "giteaClaim", "changed",
-    "outdatedVms", "pending",
+    "clusterSchedule", "excludedNamespaces", "stoppedMembers", "watchedWorkers", "members",
+    "giteaClaim", "changed", "outdatedVms", "pending",
   ],
   SiteBackup: [
     "repository", "region", "ca", "password", "accessKey", "secretKey", "retention",

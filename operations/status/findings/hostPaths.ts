@@ -1,10 +1,15 @@
 /** Finds the data of pods in directories of workers: it has no backup, or is in memory. Pure. */
 import { knownRows } from "../../../base/reading";
-import { nameUnsavedPaths } from "../../../clients/kube/diskReport";
+import {
+  describeSilentDiskWatch,
+  isDiskWatchSilent,
+  nameUnsavedPaths,
+} from "../../../clients/kube/diskReport";
 import { BACKUP_ANNOTATION } from "../../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { plural, shortList } from "../../../contract/plural";
+import type { MemberDiskReport } from "../../../observation/diskReports";
 import { MAX_FINDING_NAMES, asFault, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -27,18 +32,38 @@ export function findUnsavedHostPaths({ apps }: ObservedStack): StackFinding[] {
   ];
 }
 
-export function findHostPathsInMemory({ apps, vms, members }: ObservedStack): StackFinding[] {
-  const isWorkerVm = (vm: string): boolean =>
-    knownRows(members).some(({ name, role }) => name === vm && role.includes("worker"));
-  // Each system of this release reports. An imported VM is never stale.
-  const runsOldSystem = (vm: string): boolean =>
-    isWorkerVm(vm) && knownRows(vms).some((one) => one.name === vm && one.stale && one.running);
-  return (apps?.diskReports ?? []).flatMap(({ vm, time, inMemory, lost }) => [
-    ...(lost.length > 0 ? [explainLostPaths(vm, lost)] : []),
-    ...(inMemory.length > 0 ? [explainPathsInMemory(vm, inMemory)] : []),
-    ...(time === undefined && runsOldSystem(vm) ? [explainOldSystem(vm)] : []),
-  ]);
+export function findHostPathsInMemory(stack: ObservedStack, now: number): StackFinding[] {
+  return (stack.apps?.diskReports ?? []).flatMap((report) => {
+    const { vm, inMemory, lost } = report;
+    return [
+      ...(lost.length > 0 ? [explainLostPaths(vm, lost)] : []),
+      ...(inMemory.length > 0 ? [explainPathsInMemory(vm, inMemory)] : []),
+      ...findMissingWatch(stack, report, now),
+    ];
+  });
 }
+
+/** Each worker with a system of ours reports, unless that is of an earlier release. */
+function findMissingWatch(
+  { vms, members }: ObservedStack,
+  report: MemberDiskReport,
+  now: number,
+): StackFinding[] {
+  const { vm, time } = report;
+  const member = knownRows(members).find(({ name }) => name === vm);
+  if (!member?.role.includes("worker") || member.isImported) return [];
+  const isStale = knownRows(vms).some((one) => one.name === vm && one.stale && one.running);
+  if (time === undefined && isStale) return [explainOldSystem(vm)];
+  return isDiskWatchSilent(report, now) ? [explainSilentWatch(vm)] : [];
+}
+
+const explainSilentWatch = (vm: string): StackFinding =>
+  asFault(
+    "data",
+    `hostPaths of ${vm}`,
+    `A new hostPath may stay in memory: ${describeSilentDiskWatch(vm)}.`,
+    `For the cause: ${ownCommand(`ssh ${vm} systemctl status k0s-disk-watch`)}`,
+  );
 
 const explainOldSystem = (vm: string): StackFinding =>
   asWarning(

@@ -333,6 +333,8 @@ export interface ClusterMemberStatus extends ResourceRow {
   name: string;
   /** Its name in the cluster, if that is another one. */
   hostName?: string;
+  /** Present if it keeps a system that is not ours. */
+  isImported?: true;
   /** The zone that its Node reports, if that is not the one of the site. */
   otherZone?: string;
   /** That of the last `up`, or the older one if its upgrade is pending. */
@@ -360,6 +362,7 @@ function listMembers(
       return {
         name,
         ...(hostName !== name && { hostName }),
+        ...(inputs.imported === true && { isImported: true as const }),
         ...(zone !== undefined && zone !== inputs.labels?.[ZONE_LABEL] && { otherZone: zone }),
         k0sVersion,
         role,

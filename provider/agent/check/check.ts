@@ -187,7 +187,7 @@ async function checkSiteBackups({ objects, restic, result }: Check): Promise<voi
 async function checkMembers({ objects, settings, result }: Check): Promise<void> {
   const nodes = await objects.listRequired("/api/v1/nodes", ONE_PAGE);
   const now = Date.now();
-  result.faults.push(...findDiskFaults(nodes, now));
+  result.faults.push(...findDiskFaults(nodes, settings.watchedWorkers ?? [], now));
   result.faults.push(...(await findMissedMembers(objects, nodes, settings.stoppedMembers, now)));
 }
 

@@ -365,6 +365,16 @@ test("a worker that waits for its restart, and has never reported, is named", ()
   expect(statusOf(stack).text.match(/\w+(?= does not keep hostPaths)/g)).toEqual(["kw2"]);
 });
 
+test("a worker that has run for an hour without a report has a fault, unless it is imported", () => {
+  const stack = healthyStack();
+  const since = (hours: number) => ({ readySince: Date.parse(hoursAgo(hours)) });
+  stack.apps?.diskReports?.push(reportOf("kw1", since(0.5)), reportOf("kw2", since(2)));
+  const { text, isFine } = statusOf(stack);
+  expect([isFine, text.match(/(?<=k0s-disk-watch of )\w+/g)]).toEqual([false, ["kw2"]]);
+  for (const member of knownRows(stack.members)) set(member, { isImported: true });
+  expect(statusOf(stack).findings).toEqual([]);
+});
+
 test("a further harm never improves the verdict, and hides no cause that can be observed", () => {
   const property = fc.property(fc.shuffledSubarray(Object.entries(HARMS)), (harms) => {
     const stack = healthyStack();

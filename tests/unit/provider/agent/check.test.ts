@@ -156,6 +156,12 @@ test.each<[string, (site: Site) => unknown, string[]]>([
   expect(monitor.calls).toHaveLength(kinds.length === 0 ? 1 : 0);
 });
 
+test("a worker of ours that has never reported raises the alarm", async () => {
+  const { api, check } = siteWith({ watchedWorkers: ["KW2"] });
+  api.set(NODES, { items: [readyNode({})] });
+  expect((await check()).kinds).toEqual(["broken"]);
+});
+
 test("a stopped member may be down, and an append-only bucket is not pruned", async () => {
   const { api, check, called } = siteWith({ stoppedMembers: ["KW1"], retention: undefined });
   api.set(NODES, { items: [nodeDownFor(1)] });
