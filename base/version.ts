@@ -1,12 +1,17 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 
 /** As `engines` in package.json. */
 export const MIN_NODE_MAJOR = 22;
 
-/** Reads package.json, which is two directories above this file and above each bundle. */
+/** The nearest directory with a package.json: sources and bundles are at different depths. */
+export function packageDirectory(directory = __dirname): string {
+  const isFound = existsSync(join(directory, "package.json")) || dirname(directory) === directory;
+  return isFound ? directory : packageDirectory(dirname(directory));
+}
+
 export function packageVersion(): string {
-  const text = readFileSync(join(__dirname, "..", "..", "package.json"), "utf8");
+  const text = readFileSync(join(packageDirectory(), "package.json"), "utf8");
   // Without zod, which takes longer to load than all of `--help`.
   const manifest: unknown = JSON.parse(text);
   if (manifest instanceof Object && "version" in manifest) return String(manifest.version);

@@ -18,6 +18,7 @@
  * host.
  */
 import { FORGOTTEN_HOST_REMEDY } from "../base/remedies";
+import { packageVersion } from "../base/version";
 import { stopsApi } from "../contract/stoppedCluster";
 import { CILIUM_POOL_NAME } from "../contract/loadBalancer";
 import { isWorker } from "../contract/names";
@@ -153,12 +154,14 @@ export class Site extends pulumi.ComponentResource {
       this.kubeconfig = cluster.kubeconfig;
     }
     if (gitOps) this.ownership = gitOps.ownership;
-    // `status` compares the digest with the site file, and the schedule with the backups.
+    // `status` compares the release with its own, the digest with the site file, and the schedule
+    // with the backups.
     const backupSchedule = args.model.cluster?.backup?.schedule;
     const webServices = args.gitOps?.webServices ?? [];
     this.registerOutputs({
       ...siteOutputs(this),
       checkout,
+      release: packageVersion(),
       siteDigest: digestOfSite(args.model),
       ...(backupSchedule && { backupSchedule }),
       ...(webServices.length > 0 && { webServices }),
