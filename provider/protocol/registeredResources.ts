@@ -17,6 +17,7 @@ import {
 } from "../../base/privateDirectory";
 
 const UNREAD = "unread objects";
+const LOSSES = "losses of a destroy";
 const CLUSTERS = "clusters of the plugin kubernetes";
 const ANY = "any resource";
 
@@ -54,6 +55,16 @@ export class RegisteredResources {
   /** What the running processes of this run could not read. */
   unread(): string[] {
     return this.sharedFiles(UNREAD).flatMap(linesOf);
+  }
+
+  /** Records what a destroy would lose with a resource that the refresh has read. */
+  addLoss(loss: string): void {
+    this.append(this.fileOf(LOSSES), `${loss}\n`);
+  }
+
+  /** What the running processes of this run have recorded with `addLoss`. */
+  losses(): string[] {
+    return this.sharedFiles(LOSSES).flatMap(linesOf);
   }
 
   /** Makes this process clean up after the plugin of a cluster: pluginKubeconfigs.ts. */

@@ -17,7 +17,7 @@ import { withItems } from "../../base/diff";
 import type { PropertyChangeKind, PathChanges } from "../../base/diff";
 import { InitFailed, ProviderError, hasReason, errorText } from "../../base/errors";
 import { markLeftOutHosts } from "../lifecycle/closedHosts";
-import { DestroyGuard, readDestroyArguments } from "../lifecycle/destroyGuard";
+import { DestroyGuard } from "../lifecycle/destroyGuard";
 import { HostPool } from "../lifecycle/pool";
 import { sweepPrivateDirectories } from "../../base/privateDirectory";
 import { toEngineText } from "../../base/printable";
@@ -52,8 +52,7 @@ export class ProviderServer {
   private pool: HostPool | undefined;
   private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
-  private readonly isDestroy = readDestroyArguments() !== undefined;
-  private readonly destroyGuard = new DestroyGuard(process.cwd());
+  private readonly destroyGuard: DestroyGuard;
 
   constructor(
     private readonly log: EngineLog,
@@ -61,6 +60,7 @@ export class ProviderServer {
     private readonly registered: RegisteredResources,
   ) {
     this.unread = new UnreadResources(registered);
+    this.destroyGuard = new DestroyGuard(process.cwd(), registered);
     // Every running call adds a listener.
     setMaxListeners(0, this.cancelled.signal);
   }
@@ -86,6 +86,7 @@ export class ProviderServer {
       }),
       checkConfig: unary<messages.GrpcCheckRequest, Buffer>((request) => {
         this.unread.takeOver();
+        this.destroyGuard.takeOver();
         return checkResponse(checkProviderConfig(newsOf(request), oldsOf(request)));
       }),
       diffConfig: unary<messages.GrpcDiffRequest, pb.DiffResponse>((request) =>
@@ -180,8 +181,7 @@ export class ProviderServer {
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
     this.noteCluster(message.getUrn(), inputs);
-    // The refresh is the only call of a destroy that precedes all deletions, also in its preview.
-    if (this.isDestroy) await this.guardDestroy(context, inputs);
+    this.destroyGuard.note(context, inputs);
     const reading = resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
@@ -226,14 +226,10 @@ export class ProviderServer {
     const context = this.context(message, resource, false);
     const state = properties("properties") ?? {};
     const hasProgram = this.registered.hasAny();
-    if (!hasProgram || this.isDestroy) await this.guardDestroy(context, inputs);
+    // Our commands have compared their confirmation with the site already.
+    if (!hasProgram && !context.confirmation) await this.destroyGuard.check(context, inputs);
     await resource.remove({ ...context, hasProgram }, inputs, state);
     return new Empty();
-  }
-
-  /** Our commands have compared their confirmation with the site already. */
-  private async guardDestroy(context: Context, inputs: WireMap): Promise<void> {
-    if (readConfirmation() === undefined) await this.destroyGuard.check(context, inputs);
   }
 
   private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {

@@ -41,7 +41,7 @@ const RECORDED: Record<string, WireMap> = {
 const PASSED = /maintenance/;
 const ERASE = { onDestroy: "erase" };
 
-test.each([
+const CASES: [type: string, site: string, says: RegExp][] = [
   ["Volume", siteWith({ protect: true }), /protects db.data .*\n.*remove protect/],
   ["Volume", siteWith({}, { protect: true }), /protects db.data/],
   ["Volume", siteWith({ onDelete: "retain" }), /onDelete: delete for db.data, but its site keeps/],
@@ -50,16 +50,34 @@ test.each([
   ["Hypervisor", siteWith({}), /onDestroy: erase, but its site keeps/],
   ["Hypervisor", siteWith({}, { protect: true }, ERASE), /protects, .* the data of db/],
   ["Hypervisor", siteWith({}, {}, ERASE), PASSED],
-])("the deletion of a %s follows the site (%#)", async (type, site, says) => {
+];
+
+const hv1 = { address: ADDRESS, user: "root", hostKey: HOST_KEY, maintenance: true };
+const CONFIG = { hosts: JSON.stringify({ hv1 }) };
+
+let provider: ProviderProcess;
+afterEach(() => provider.stop());
+
+/** The provider reads the site once, so each run has a process of its own. */
+async function startRun(site: string): Promise<void> {
   writeFileSync(join(project, "stacks/lab.yaml"), site);
-  const provider = await ProviderProcess.start({}, undefined, project);
-  try {
-    provider.urn = (one) => urnOf("lab", one);
-    const hv1 = { address: ADDRESS, user: "root", hostKey: HOST_KEY, maintenance: true };
-    await provider.configure({ hosts: JSON.stringify({ hv1 }) });
-    const { message } = await failure(provider.remove(type, "id", RECORDED[type] ?? {}));
-    expect(message).toMatch(says);
-  } finally {
-    await provider.stop();
-  }
+  provider = await ProviderProcess.start({}, undefined, project);
+  provider.urn = (one) => urnOf("lab", one);
+  await provider.configure(CONFIG);
+}
+
+async function refusalOf(type: string, inputs: WireMap): Promise<string> {
+  return (await failure(provider.remove(type, "id", inputs))).message;
+}
+
+test.each(CASES)("the deletion of a %s follows the site (%#)", async (type, site, says) => {
+  await startRun(site);
+  expect(await refusalOf(type, RECORDED[type] ?? {})).toMatch(says);
+});
+
+test.each(CASES)("after the refresh of a %s, so does the first deletion (%#)", async (...given) => {
+  const [type, site, says] = given;
+  await startRun(site);
+  await provider.read(type, "id", RECORDED[type] ?? {}, {}).catch(() => undefined);
+  expect(await refusalOf("MicroVm", { host: "hv1", name: "db" })).toMatch(says);
 });
