@@ -177,7 +177,7 @@ function chartViewOf(one: GitRelease, part: keyof ObjectContent): JsonMap {
 
 /** Whether a line of `differences` only repeats what `helmReleaseChanges` says. */
 export const isReleaseDiff = (line: string): boolean =>
-  /^spec\.(values|chart\.spec\.(chart|version))\b/.test(line);
+  /^spec\.(values|chart\.spec\.(chart|version|url|ref\.(tag|semver|digest)))\b/.test(line);
 
 /** The name and the namespaces that identify the release for Helm, with Flux's defaults. */
 export function releaseTarget(release: JsonMap) {

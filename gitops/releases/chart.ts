@@ -62,13 +62,19 @@ export async function resolveHelmChart(
   if ((template === undefined) === (reference === undefined)) {
     return refuse([], "it needs either chart or chartRef", "set one of the two");
   }
+  if (textAt(object, "spec", "chart", "kind") === "OCIRepository") {
+    // Since Flux 2.10, the template can be the spec of an OCIRepository in the release's namespace.
+    const own = { source: release, object: { spec: mapAt(template) }, at: TEMPLATE_PATH };
+    if (isSecretAt(await release.read(), ...TEMPLATE_PATH)) return { faults: [hasSecret(own)] };
+    return fromOciRepository(sources, own);
+  }
   if (reference === undefined) {
     return fromTemplate(sources, release.namespace, mapAt(template), ["chart", "spec"], refuse);
   }
   const kind = textAt(reference, "kind");
   const found = await sourceOf(sources, release.namespace, mapAt(reference), ["chartRef"], refuse);
   if ("faults" in found) return found;
-  if (kind === "OCIRepository") return fromOciRepository(sources, found, refuse);
+  if (kind === "OCIRepository") return fromOciRepository(sources, found);
   if (kind !== "HelmChart") {
     return refuse(["chartRef", "kind"], `charts of kind ${kind} cannot be seeded`, OTHER_SOURCE);
   }
@@ -76,6 +82,7 @@ export async function resolveHelmChart(
   return fromTemplate(sources, found.source.namespace, spec, ["chartRef"], refuse);
 }
 
+const TEMPLATE_PATH = ["spec", "chart", "spec"];
 const OTHER_SOURCE = "use a HelmRepository, an OCIRepository, or a path of this repository";
 
 /** A chart template has the same fields as the spec of a HelmChart. */
@@ -123,11 +130,7 @@ const plainHttpOf = ({ object }: FoundSource): { plainHttp?: true } =>
  * The tag is the version: Helm writes a `+` of the version as `_`. helm-controller appends the
  * digest to it.
  */
-async function fromOciRepository(
-  sources: ChartSources,
-  found: FoundSource,
-  refuse: Refuse,
-): Promise<ChartResult> {
+async function fromOciRepository(sources: ChartSources, found: FoundSource): Promise<ChartResult> {
   const access = await accessTo(found, sources);
   if ("faults" in access) return access;
   const { ca, ...login } = access;
@@ -142,9 +145,8 @@ async function fromOciRepository(
     const chart = { kind: "oci", url, version, ca, ...plainHttpOf(found) } as const;
     return { ...login, chart, extendsVersion: true };
   }
-  const stated = other || tag || "no tag";
-  const what = `${objectLabel(found.source)} has ${stated}, which is not a chart version`;
-  return refuse(["chartRef"], what, "pin spec.ref.tag there, as in 1.2.3");
+  const what = `it has ${other || tag || "no tag"}, which is not a chart version`;
+  return { faults: [faultIn(found, "ref", what, "pin ref.tag, as in 1.2.3")] };
 }
 
 function fromPath(
@@ -199,7 +201,19 @@ function fromPath(
 
 interface FoundSource {
   source: TreeObject;
+  /** Its `spec` describes the source. */
   object: JsonMap;
+  /** Where `source` has that spec. */
+  at: readonly string[];
+}
+
+function faultIn(
+  { source, at }: FoundSource,
+  key: string,
+  what: string,
+  remedy: string,
+): TreeFault {
+  return { object: source, path: [...at, key], what, remedy };
 }
 
 async function sourceOf(
@@ -219,17 +233,18 @@ async function sourceOf(
     return refuse(path, `${objectLabel(key)} ${NOT_IN_TREE_TEXT}`, "add it, or correct the name");
   }
   const content = await source.read();
-  return isSecretAt(content) ? { faults: [hasSecret(source)] } : { source, object: content.object };
+  const found = { source, object: content.object, at: ["spec"] };
+  return isSecretAt(content) ? { faults: [hasSecret(found)] } : found;
 }
 
 /** The URL of a chart is plain in the state and in the arguments of Helm. */
-function hasSecret(object: TreeObject): TreeFault {
-  return {
-    object,
-    path: ["spec", "url"],
-    what: "a part of it comes from a Secret, and the URL of a chart is not kept secret",
-    remedy: "use a public source, and gitops.settings of the site for its variables",
-  };
+function hasSecret(found: FoundSource): TreeFault {
+  return faultIn(
+    found,
+    "url",
+    "a part of it comes from a Secret, and the URL of a chart is not kept secret",
+    "use a public source, and gitops.settings of the site for its variables",
+  );
 }
 
 /** Reads the login and the CA of a source, which Helm needs before Flux has them. */
@@ -238,7 +253,7 @@ async function accessTo(
   sources: ChartSources,
 ): Promise<(Pick<ResolvedChart, "login"> & { ca: string | undefined }) | { faults: TreeFault[] }> {
   const refused = (key: string, what: string, remedy: string): { faults: TreeFault[] } => ({
-    faults: [{ object: found.source, path: ["spec", key], what, remedy }],
+    faults: [faultIn(found, key, what, remedy)],
   });
   if (!["", "generic"].includes(textAt(found.object, "spec", "provider"))) {
     const remedy = "use secretRef or a path of this repository, or skip the seed";

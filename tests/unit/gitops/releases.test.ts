@@ -138,7 +138,43 @@ describe("charts", () => {
       "cluster/oci.yaml": ociRepository(ref),
     };
     expect(await refusalOf(reading(files))).toMatch(
-      /release\.yaml:8 HelmRelease kube-system\/cilium: .*is not a chart version; pin/,
+      /oci\.yaml:4 OCIRepository sources\/cilium: .*is not a chart version; pin/,
+    );
+  });
+
+  const ownOciRepository = (fields: string): string =>
+    withoutChart(
+      "  chart:\n    kind: OCIRepository\n" +
+        `    spec:\n      url: oci://ghcr.io/charts/cilium\n      ${fields}\n`,
+    );
+
+  test("of an OCIRepository that the release states itself, with its login", async () => {
+    const fields = "ref: { tag: 1.19.3 }\n      insecure: true\n      secretRef: { name: login }";
+    const { release } = await onlyRelease({
+      "cluster/release.yaml": ownOciRepository(fields),
+      "cluster/login.yaml":
+        "apiVersion: v1\nkind: Secret\nmetadata: { name: login, namespace: kube-system }\n" +
+        "stringData: { username: me, password: mine }\n",
+    });
+    expect(release.adopter?.extendsVersion).toBe(true);
+    expect(release.login).toEqual({ username: "me", password: "mine" });
+    expect(release.chart).toEqual({
+      kind: "oci",
+      url: "oci://ghcr.io/charts/cilium",
+      version: "1.19.3",
+      plainHttp: true,
+    });
+  });
+
+  test.each([
+    ["ref: { tag: latest }", "it has latest, which is not a chart version"],
+    ["provider: aws", "charts behind a cloud's login"],
+    ["secretRef: { name: login }", "Secret kube-system/login is not in the tree"],
+  ])("its %s is refused at that line", async (fields, what) => {
+    const release = ownOciRepository(fields);
+    const line = release.split("\n").indexOf(`      ${fields}`) + 1;
+    expect(await refusalOf(reading({ "cluster/release.yaml": release }))).toContain(
+      `release.yaml:${line} HelmRelease kube-system/cilium: ${what}`,
     );
   });
 
