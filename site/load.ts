@@ -24,6 +24,7 @@ import { SiteError, truncateIssues } from "./parse/issues";
 import type { Issue, LocatedIssue } from "./parse/issues";
 import { LIMITS, FILE_SIZE_ISSUE } from "./parse/limits";
 import { findOversizedValues } from "./parse/sizes";
+import { maskSourceLine } from "./parse/sourceLine";
 import { cleanValue } from "./parse/spelling";
 import { draftToModel } from "./parse/value";
 import { resolveSiteDraft } from "./resolve";
@@ -163,11 +164,23 @@ export function parseSiteWithWarnings(text: string, file: string, reader: Reader
 }
 
 function load(text: string, file: string, { copy, stack = parse(file).name }: Reader): LoadedSite {
-  const document = parseSiteDocument(normalizeLineBreaks(text));
+  const normalized = normalizeLineBreaks(text);
+  const document = parseSiteDocument(normalized);
   const { model, copies = [], issues } = read(document, file, copy ?? { of: stack });
   const located = inOrder(issues.map((issue) => locate(issue, document, file)));
-  if (model === undefined) throw new SiteError(located);
+  if (model === undefined) throw new SiteError(withSourceLines(located, normalized));
   return loaded(model, copies, located);
+}
+
+/** The issues that are about how a line is written, and not about its meaning. */
+const OF_SPELLING: readonly Issue["code"][] = ["syntax", "malformed", "wrong-type", "not-one-of"];
+
+function withSourceLines(issues: readonly LocatedIssue[], text: string): LocatedIssue[] {
+  const lines = text.split("\n");
+  return issues.map((issue) => {
+    if (issue.position === undefined || !OF_SPELLING.includes(issue.code)) return issue;
+    return { ...issue, sourceLine: maskSourceLine(lines[issue.position.line - 1] ?? "") };
+  });
 }
 
 /**

@@ -60,15 +60,17 @@ export interface LocatedIssue extends Issue {
   file: string;
   /** Absent when the file could not be read, or is TypeScript. */
   position?: LineAndColumn;
+  /** The line at `position`, without its values. Only for text that could not be understood. */
+  sourceLine?: string;
 }
 
-/** Every issue of a site file. The message has one line for each of the first ones. */
+/** Every issue of a site file. The message has the first ones. */
 export class SiteError extends Error {
   constructor(readonly issues: readonly LocatedIssue[]) {
     const distinct = new Map(issues.map((issue) => [formatSiteIssue(issue), issue]));
     super(
       truncateIssues([...distinct.values()])
-        .map(formatSiteIssue)
+        .map(formatWithSourceLine)
         .join("\n"),
     );
     this.name = "SiteError";
@@ -98,7 +100,9 @@ export function truncateIssues(issues: readonly LocatedIssue[]): LocatedIssue[] 
   const [first] = hidden;
   if (first === undefined || hidden.length === 1) return [...issues];
   const what = `${hidden.length.toLocaleString("en-US")} more issues begin here`;
-  return [...shown, { ...first, code: "limit", what, remedy: "correct those above first" }];
+  const rest: LocatedIssue = { ...first, code: "limit", what, remedy: "correct those above first" };
+  delete rest.sourceLine;
+  return [...shown, rest];
 }
 
 /** A remedy can list names, or quote a key of SSH. */
@@ -116,6 +120,12 @@ export function formatSiteIssue({ file, position, path, what, remedy }: LocatedI
   const where = path.length === 0 ? "" : ` ${shortened(formatPath(path), SHOWN_CHARACTERS.path)}`;
   const fault = shortened(what, SHOWN_CHARACTERS.what);
   return `${file}${at}${where}: ${fault}; ${shortened(remedy, SHOWN_CHARACTERS.remedy)}`;
+}
+
+function formatWithSourceLine(issue: LocatedIssue): string {
+  const { position, sourceLine } = issue;
+  if (position === undefined || !sourceLine) return formatSiteIssue(issue);
+  return `${formatSiteIssue(issue)}\n  ${position.line} | ${sourceLine}`;
 }
 
 function formatPath(path: Path): string {
