@@ -11,7 +11,12 @@ import type { KubeApi } from "../../clients/kube/client";
 import { isMultiplePdbError, isTooManyRequests } from "../../clients/kube/failure";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import { announceAgain, hasStoppingLabel } from "./announcements";
-import { ADD_NODE_REMEDY, findFinalizerDelays, podsToEnd } from "./drainForecast";
+import {
+  ADD_NODE_REMEDY,
+  findFinalizerDelays,
+  podsToEnd,
+  withOperatorRemedy,
+} from "./drainForecast";
 import {
   describeBlockedEviction,
   isEvictionBlocked,
@@ -244,7 +249,9 @@ async function timedOut(
     "checks",
     `${node.name}: the drain did not end in ${rules.timeoutSeconds} s: ${left}` +
       (more > 0 ? `, and ${more} more` : ""),
-    blocked.length === 0 ? remedyForEndingPods(pods) : remedyForBudgets(blocked, targets),
+    blocked.length === 0
+      ? remedyForEndingPods(pods)
+      : withOperatorRemedy(remedyForBudgets(blocked, targets), blocked.slice(0, NAMED), budgets),
   );
 }
 

@@ -95,7 +95,7 @@ function ofBudget(
     );
     return {
       what: `${name}, which ${counts}, with ${namesOf(homeless)}`,
-      remedy: isPinned ? UNPIN_REMEDY : ADD_NODE_REMEDY,
+      remedy: withOperatorRemedy(isPinned ? UNPIN_REMEDY : ADD_NODE_REMEDY, homeless, [budget]),
       // Other replicas of pinned pods may still become healthy on their nodes.
       isLasting: isSettled && (!isPinned || tied.length > expected - needed),
     };
@@ -114,9 +114,35 @@ function ofBudget(
     what: `${name}, which ${counts}, so it allows no eviction of ${namesOf(held)}`,
     remedy: isLasting
       ? "Change the budget, or add replicas."
-      : "If this lasts, repair its pods, or change the budget.",
+      : withOperatorRemedy("If this lasts, repair its pods, or change the budget.", held, [budget]),
     isLasting,
   };
+}
+
+/**
+ * Completes a remedy that advises a change of the budgets of `pods`, if an operator would undo that.
+ * Not each operator has a setting for its budget, but no budget prevents the deletion of a pod. That
+ * is advised only for an app's single pod, which has no replica to wait for, and never for Ceph.
+ */
+export function withOperatorRemedy(
+  remedy: string,
+  pods: readonly Pod[],
+  budgets: readonly DisruptionBudget[],
+): string {
+  const lines = budgets.flatMap((budget) => {
+    const own = pods.filter((pod) => budgetsOf(pod, [budget]).length > 0);
+    if (budget.isOperated !== true || own.length === 0) return [];
+    const single = budget.expected === 1 ? own.filter((pod) => !pod.isSystemCritical) : [];
+    return [
+      `An operator restores ${podName(budget)}, so change it in the object that owns it.`,
+      ...single.map(
+        ({ namespace, name }) =>
+          "If the app may stop, delete its pod while the drain waits: " +
+          `kubectl delete pod -n ${namespace} ${name}`,
+      ),
+    ];
+  });
+  return [remedy, ...lines].join("\n  ");
 }
 
 /** Kubernetes evicts no pod that several budgets select, whatever they allow. */

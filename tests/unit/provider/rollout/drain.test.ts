@@ -206,6 +206,21 @@ test("the error at the limit names the budget; the node is schedulable again", a
   expect(cluster.patches).toEqual([CORDON, UNCORDON]);
 });
 
+test("the remedy for the only pod under an operator's budget lets the next drain end", async () => {
+  const cluster = new Cluster([pod("pg-1", { claims: ["pg-1"] })]);
+  cluster.held.set("pg-1", Infinity);
+  cluster.budgets = [{ ...budget, healthy: 1, needed: 1, expected: 1, isOperated: true }];
+  const refusal = await cluster.drain().then(String, String);
+  expect(refusal).toContain("An operator restores default/web");
+  const [, deleted] = /kubectl delete pod -n default (\S+)/.exec(refusal) ?? [];
+  // The budget stays. The replacement gets no node, because this one is cordoned.
+  cluster.onEvict = () => {
+    cluster.pods = cluster.pods.filter(({ name }) => name !== deleted);
+  };
+  await cluster.drain();
+  expect(cluster.patches).toEqual([CORDON, UNCORDON, CORDON]);
+});
+
 test("the error names the budget also if the limit ends during a request", async () => {
   const cluster = new Cluster([pod("a")]);
   cluster.held.set("a", Infinity);

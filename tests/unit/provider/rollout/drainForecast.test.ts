@@ -127,3 +127,17 @@ test("a budget that was not counted since an eviction is not blamed", () => {
   expect(refusals).toEqual([]);
   expect(delays).toMatchObject([{ remedy: expect.stringContaining("kube-controller-manager") }]);
 });
+
+const OPERATED = budget({ healthy: 1, needed: 1, expected: 1, isOperated: true });
+const RESTORES = "An operator restores default/web, so change it in the object that owns it.";
+const DELETE = expect.stringMatching(/kubectl delete pod -n default web-1$/) as string;
+
+test.each<[string, Changes, string[]]>([
+  ["its only pod", {}, [RESTORES, DELETE]],
+  ["a leave", { pods: pinned.slice(0, 1), targets: [W2], isLeaving: true }, [RESTORES, DELETE]],
+  ["one of two replicas", { budgets: [budget({ isOperated: true })] }, [RESTORES]],
+  ["an OSD", { pods: [pod("web-1", { isSystemCritical: true })] }, [RESTORES]],
+])("the plan has a remedy that an operator does not undo: %s", (_, drain, lines) => {
+  const { delays } = forecast({ budgets: [OPERATED], ...drain });
+  expect(delays.map(({ remedy }) => remedy.split("\n  ").slice(1))).toEqual([lines]);
+});
