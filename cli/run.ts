@@ -7,7 +7,7 @@ import { packageVersion } from "../base/version";
 import { withCliTarget } from "../operations/terminal/advice";
 import { EXIT, exitCodeForError, messageWithRemedy } from "../operations/terminal/errors";
 import { wasInterrupted, watchForClosedTerminal } from "../operations/terminal/interrupt";
-import { INSTALL_PULUMI, addPulumiToPath } from "../operations/terminal/programs";
+import { INSTALL_PULUMI_REMEDY, addPulumiToPath } from "../operations/terminal/programs";
 import { makeStdioTerminal } from "../operations/terminal/terminal";
 import type { Terminal } from "../operations/terminal/terminal";
 import { wrapForTerminal } from "../operations/terminal/wrap";
@@ -67,7 +67,7 @@ function hasKnownCause(error: unknown): boolean {
 }
 
 function describe(error: unknown): string {
-  if (isPulumiMissing(error)) return `pulumi is not on PATH\n  Install it: ${INSTALL_PULUMI}`;
+  if (isPulumiMissing(error)) return `pulumi is not on PATH\n  ${INSTALL_PULUMI_REMEDY}`;
   if (isAbortError(error)) return "cancelled";
   return messageWithRemedy(error);
 }

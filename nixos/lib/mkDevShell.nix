@@ -3,14 +3,21 @@
 pkgs:
 let
   # A package that is too old is left out, because it would hide the one that you install.
-  since =
-    oldest: package: more:
-    if builtins.compareVersions package.version oldest >= 0 then [ package ] ++ more else [ ];
+  ifSince =
+    oldest: version: package:
+    if builtins.compareVersions version oldest >= 0 then [ package ] else [ ];
 
-  # The version that the template's Pulumi.yaml requires. nixpkgs renamed the language host in 2025.
-  pulumi = since "3.259" pkgs.pulumi [
-    (pkgs.pulumiPackages.pulumi-nodejs or pkgs.pulumiPackages.pulumi-language-nodejs)
-  ];
+  # The engine warns in each run unless its language host lies beside it, and it resolves links to
+  # itself. The plugins `command` and `kubernetes` of nixpkgs are left out: they are older than our
+  # SDKs, and would hide the versions that the engine downloads.
+  pulumiWithLanguageHost = pkgs.runCommand "pulumi-${pkgs.pulumi.version}" { } ''
+    mkdir -p "$out/bin"
+    cp ${pkgs.pulumi}/bin/pulumi "$out/bin"
+    ln -s ${pkgs.pulumiPackages.pulumi-nodejs}/bin/* "$out/bin"
+    ln -s ${pkgs.pulumi}/share "$out"
+  '';
+  # The version that the template's Pulumi.yaml requires. NixOS 26.11 has it, and 26.05 does not.
+  pulumi = ifSince "3.259" pkgs.pulumi.version pulumiWithLanguageHost;
   # Pulumi's installer writes there. It must come before an older Pulumi of the system.
   installed = if pulumi == [ ] then "$HOME/.pulumi/bin:" else "";
 
@@ -50,7 +57,7 @@ pkgs.mkShell {
     pkgs.openssl
     # opens the backups in a recovery
     pkgs.restic
-    # runs the installer of Pulumi, if nixpkgs has only an older version
+    # reaches the apps
     pkgs.curl
     # the checks
     pkgs.jq
@@ -58,7 +65,7 @@ pkgs.mkShell {
   ]
   ++ pulumi
   # nixos-26.05 has Helm 3
-  ++ since "4" pkgs.kubernetes-helm [ ];
+  ++ ifSince "4" pkgs.kubernetes-helm.version pkgs.kubernetes-helm;
 
   # `pulumi-microvm` is a program of the project's npm packages.
   shellHook = ''

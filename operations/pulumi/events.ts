@@ -163,6 +163,9 @@ export function eventsBeforeCancellation(text: string): string {
   return index < 0 ? text : lines.slice(0, index).join("\n");
 }
 
+/** Each run has this warning with the Pulumi of nixpkgs, whose language host is another package. */
+const LANGUAGE_HOST_OF_NIX = /^using pulumi-language-nodejs from \$PATH at \/nix\/store\/\S+$/;
+
 export function diagnosticsInEvent(event: EngineEvent): EngineDiagnostic[] {
   const { diagnosticEvent: diagnostic, policyEvent: policy, errorEvent: error } = event;
   const found: EngineDiagnostic[] = [];
@@ -175,7 +178,7 @@ export function diagnosticsInEvent(event: EngineEvent): EngineDiagnostic[] {
     found.push({ urn: policy.resourceUrn, severity, text: plain(policy.message) });
   }
   if (error !== undefined) found.push({ urn: "", severity: "error", text: plain(error.error) });
-  return found.filter(({ text }) => text !== "");
+  return found.filter(({ text }) => text !== "" && !LANGUAGE_HOST_OF_NIX.test(text));
 }
 
 function severityOf(text: string): EngineDiagnostic["severity"] {

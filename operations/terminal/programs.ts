@@ -7,14 +7,6 @@ import { compareVersions } from "../../base/version";
 import type { FaultAndRemedy } from "../../contract/faults";
 import type { SiteModel } from "../../site/model";
 
-/**
- * nixpkgs has only older versions. The installer includes the language host for Node. Without the
- * option, it fails if the shell's startup file is read-only, as with home-manager.
- */
-export const INSTALL_PULUMI =
-  "curl -fsSL https://get.pulumi.com | sh -s -- --no-edit-path && " +
-  'export PATH="$HOME/.pulumi/bin:$PATH"';
-
 let addedPulumi: string | undefined;
 
 /** The path of Pulumi, if only `addPulumiToPath` has made it available. */
@@ -31,21 +23,24 @@ export function addPulumiToPath(environment = process.env, home = homedir()): vo
 }
 
 export const INSTALL_NIX_REMEDY =
-  "Install it with: curl -fsSL https://nixos.org/nix/install | sh -s -- --daemon\n  " +
+  "Install it from https://nixos.org/download/\n  " +
   "To upgrade it, run as root: nix upgrade-nix. On NixOS, upgrade the system instead.";
 
 /**
  * Starts a shell in which these packages of nixpkgs precede all other versions. In the user's
  * profile, they would conflict with an older version, and `nix-env` refuses a profile that
- * `nix profile` has changed. It uses nixos-unstable, because the user's release may have Helm 3.
+ * `nix profile` has changed. It names the release, because the user's own may have older tools.
  */
 const nixShellCommand = (...attributes: string[]): string =>
   "nix --extra-experimental-features 'nix-command flakes' shell " +
-  attributes.map((one) => `'github:NixOS/nixpkgs/nixos-unstable#${one}'`).join(" ");
+  attributes.map((one) => `'github:NixOS/nixpkgs/nixos-26.11#${one}'`).join(" ");
 
 /** The remedy for missing or old programs, by their attributes in nixpkgs. */
 export const installRemedy = (...attributes: string[]): string =>
   `Work in the shell that this starts: ${nixShellCommand(...attributes)}`;
+
+/** nixpkgs has the language host in a package of its own. Pulumi downloads its other plugins. */
+export const INSTALL_PULUMI_REMEDY = installRemedy("pulumi", "pulumiPackages.pulumi-nodejs");
 
 /** A finding if the program is not on PATH. `use` completes "PROGRAM is not on PATH: ". */
 export function checkOnPath(program: string, attribute: string, use: string): DoctorFinding[] {

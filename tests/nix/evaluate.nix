@@ -258,6 +258,7 @@ rec {
     kubernetes-helm = { version = "4.2.3"; outPath = "kubernetes-helm"; };
     pulumi = { version = "3.259.0"; outPath = "pulumi"; };
     pulumiPackages.pulumi-nodejs = "pulumi-nodejs";
+    runCommand = name: _: _: name;
     mkShell = arguments: arguments;
   };
 }

@@ -139,8 +139,7 @@ describe("the template", () => {
       "curl",
       "jq",
       "shellcheck",
-      "pulumi",
-      "pulumi-nodejs",
+      "pulumi-3.259.0",
       "kubernetes-helm",
     ]);
     const { pulumiMicrovm } = z.object({ pulumiMicrovm: z.unknown() }).parse(found);
@@ -158,8 +157,7 @@ test("the shell leaves out programs that are too old, which would hide newer one
     })).packages
   `);
   expect(found).toContain("shellcheck");
-  expect(found).not.toContain("pulumi");
-  expect(found).not.toContain("pulumi-nodejs");
+  expect(found).not.toContainEqual(expect.stringContaining("pulumi"));
   expect(found).not.toContain("kubernetes-helm");
 });
 

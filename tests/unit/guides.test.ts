@@ -185,6 +185,7 @@ describe.each(PAGES)("%s", (page) => {
 test("the README starts with the commands of the first steps, which a lab test runs", () => {
   const first = (page: string): string[][] => commands(read(page)).slice(0, 4);
   expect(first("README.md")).toEqual(first(FIRST_STEPS));
+  expect(read("README.md")).toContain(blocks(read(FIRST_STEPS), "sh")[0]);
 });
 
 test.each(EVERY_PAGE)("%s installs no package that is not published", (page) => {

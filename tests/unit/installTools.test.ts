@@ -6,11 +6,24 @@ import { dirname, join } from "node:path";
 import { findProgram } from "../../base/programs";
 import { addTargetToCommands } from "../../base/advice";
 import { adviceTargetFor } from "../../operations/terminal/advice";
-import { addPulumiToPath } from "../../operations/terminal/programs";
+import { INSTALL_PULUMI_REMEDY, addPulumiToPath } from "../../operations/terminal/programs";
 import { pulumiCommand } from "../../contract/commands";
-import { blocks, commands, read, section } from "../documents";
+import { EVERY_PAGE, blocks, commands, read, section } from "../documents";
 
-const TOOLS = ["nodejs", "git", "kubernetes-helm", "kubectl", "fluxcd", "age", "sops", "restic"];
+const TOOLS = [
+  "nodejs",
+  "git",
+  "openssh",
+  "curl",
+  "pulumi",
+  "pulumiPackages.pulumi-nodejs",
+  "kubernetes-helm",
+  "kubectl",
+  "fluxcd",
+  "age",
+  "sops",
+  "restic",
+];
 const [command = ""] = blocks(section("docs/getting-started.md", "Install the tools"), "sh");
 
 let home: string;
@@ -26,26 +39,56 @@ function writeProgram(path: string, script = ""): string {
   return dirname(file);
 }
 
-test("the command installs Pulumi without an edit of a startup file, and starts a shell", () => {
-  writeProgram("bin/nix", `printf '%s\\n' "$NIX_CONFIG" "$@" >>log`);
-  const bin = writeProgram("bin/curl", `echo 'echo "installer $*" >>log'`);
-  const env = { HOME: home, PATH: `${bin}:${process.env["PATH"] ?? ""}` };
-  execFileSync("bash", [], { input: command, cwd: home, env });
-  const log = readFileSync(join(home, "log"), "utf8").trimEnd().split("\n");
-  expect(log.join(" ")).toContain("nix-command flakes shell");
-  expect(log.flatMap((word) => word.split("#").slice(1))).toEqual(TOOLS);
-  expect(log[0]).toBe("installer --no-edit-path");
+test("the command needs only Nix, and takes the tools from the release of the template", () => {
+  const bin = writeProgram("bin/nix", `printf '%s\\n' "$NIX_CONFIG" "$@"`);
+  const options = { input: command, env: { PATH: bin }, encoding: "utf8" } as const;
+  const printed = execFileSync("/bin/bash", [], options);
+  const [settings, verb, ...packages] = printed.trimEnd().split("\n");
+  expect([settings, verb]).toEqual(["extra-experimental-features = nix-command flakes", "shell"]);
+  const [, nixpkgs = ""] = /nixpkgs\.url = "(.*)"/.exec(read("templates/site/flake.nix")) ?? [];
+  expect(packages).toEqual(TOOLS.map((tool) => `${nixpkgs}#${tool}`));
+  expect(INSTALL_PULUMI_REMEDY).toContain(`${nixpkgs}#pulumi'`);
+});
+
+test.each(EVERY_PAGE)("%s pipes no download into a shell", (page) => {
+  expect(read(page)).not.toMatch(/curl .*\| *(ba)?sh\b/);
+});
+
+test("at most nine commands lead from NixOS on one host to an app with backups", () => {
+  const guide = read("docs/getting-started.md");
+  const way = guide.slice(0, guide.indexOf("\n## Look around"));
+  // A command is what one pastes at once. Each must be in a block, and not in a sentence.
+  const typed = ["", "sh"]
+    .flatMap((language) => blocks(way, language))
+    .flatMap((block) =>
+      block
+        .replaceAll(/(\\|&&|\|)\n/g, " ")
+        .trim()
+        .split("\n"),
+    );
+  expect(typed.length).toBeLessThanOrEqual(9);
+  for (const step of [
+    "nix shell",
+    "init --gitops",
+    "nixos-rebuild switch",
+    "microvm up",
+    "curl ",
+  ]) {
+    expect(typed).toContainEqual(expect.stringContaining(step));
+  }
+  expect(way).toMatch(/`up`[^.]* first backups/);
 });
 
 /** What the guide's shell gives, by the package if the program has another name. */
 const PROGRAMS: Record<string, string[]> = {
+  openssh: ["ssh", "scp"],
   nodejs: ["node", "npm", "npx"],
   "kubernetes-helm": ["helm"],
   fluxcd: ["flux"],
   age: ["age", "age-keygen"],
 };
 /** Of each Linux machine that can follow the first guide. */
-const BASIC = "cat cd curl export grep mkdir mv rm scp sed ssh sudo tar test xargs ls".split(" ");
+const BASIC = "cat cd export grep mkdir mv rm sed sudo tar test xargs ls".split(" ");
 
 test.each([
   ["getting-started", []],
@@ -55,7 +98,7 @@ test.each([
   // On the host.
   ["recovery", ["mount", "umount"]],
 ])("docs/%s.md needs only the tools of that shell", (page, others) => {
-  const provided = ["nix", "pulumi", ...TOOLS.flatMap((tool) => PROGRAMS[tool] ?? tool)];
+  const provided = ["nix", ...TOOLS.flatMap((tool) => PROGRAMS[tool] ?? tool)];
   const known = [...provided, ...BASIC, ...others];
   const used = commands(read(`docs/${page}.md`)).map(([program = ""]) => program.replace("(", ""));
   expect(used.filter((program) => !known.includes(program))).toEqual([]);

@@ -20,10 +20,10 @@ test.each([
   ["templates/site/stacks/prod.yaml", `name: cilium, version: ${cilium} `],
   ["lab/kubernetes/addOns.ts", `CILIUM_VERSION = "${cilium}"`],
   ["lab/kubernetes/cilium/go.mod", `github.com/cilium/cilium v${cilium}\n`],
-  ["README.md", `Node ${node}+`],
+  ["docs/design.md", `Node ${node}+`],
   ["README.md", `Nix ${MIN_NIX_VERSION.join(".")}+`],
-  ["README.md", `Helm ${helm}`],
-  ["README.md", `CLI ${engine.replace(", ", ".")}+`],
+  ["docs/design.md", `Helm ${helm}`],
+  ["docs/design.md", `CLI ${engine.replace(", ", ".")}+`],
   ["docs/design.md", `@pulumi/pulumi ${sdk}+`],
 ])("%s has %j", (file, text) => {
   expect(read(file).includes(text)).toBe(true);

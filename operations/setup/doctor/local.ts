@@ -12,7 +12,7 @@ import { exportCommand } from "../../pulumi/stacks";
 import {
   localFinding,
   INSTALL_NIX_REMEDY,
-  INSTALL_PULUMI,
+  INSTALL_PULUMI_REMEDY,
   installRemedy,
   checkOnPath,
 } from "../../terminal/programs";
@@ -48,7 +48,7 @@ export async function checkRequiredTools(directory: string): Promise<DoctorFindi
   ]);
   return [
     ...checkMinVersion("Node", process.versions.node, [MIN_NODE_MAJOR], installRemedy("nodejs")),
-    ...checkMinVersion("Pulumi", pulumi, OLDEST_PULUMI, `Run: ${INSTALL_PULUMI}`),
+    ...checkMinVersion("Pulumi", pulumi, OLDEST_PULUMI, INSTALL_PULUMI_REMEDY),
     ...checkMinVersion("Nix", nix, MIN_NIX_VERSION, INSTALL_NIX_REMEDY),
     ...checkOnPath("git", "git", "Nix reads the flake with it"),
     ...checkOnPath("ssh", "openssh", "Pulumi and Nix reach the hosts with it"),

@@ -10,7 +10,7 @@ import { pulumiProjectCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
 import type { SiteModel } from "../../../site/model";
 import { tryPulumi } from "../../pulumi/runner";
-import { localFinding, INSTALL_PULUMI } from "../../terminal/programs";
+import { localFinding, INSTALL_PULUMI_REMEDY } from "../../terminal/programs";
 import type { DoctorFinding } from "../../terminal/programs";
 
 interface Plugin {
@@ -128,7 +128,7 @@ export async function checkLanguageHost(directory: string): Promise<DoctorFindin
   // The shim of a version manager hides the real directory.
   const about = await tryPulumi({ directory }, ["about", "--json"]);
   if (about?.includes(name) !== true) return [];
-  return [localFinding(`Pulumi has no language host for Node (${name})`, `Run: ${INSTALL_PULUMI}`)];
+  return [localFinding(`Pulumi has no language host for Node (${name})`, INSTALL_PULUMI_REMEDY)];
 }
 
 /** JSON or YAML. Undefined if it is neither: other checks report a broken project. */
