@@ -13,7 +13,7 @@ import { toleratesTaint } from "../../contract/names";
 export interface TargetNode {
   /** The taints that a pod must tolerate. Absent: none. */
   barriers?: readonly NodeTaint[];
-  /** Absent: the node has not joined yet, and may get any labels. */
+  /** Absent: the node has not joined yet. It may get any labels, but has no local volume. */
   node?: Pick<KubeNode, "name" | "labels"> | undefined;
 }
 
@@ -70,9 +70,9 @@ function findObstacle(
   { volumes = [], neighbours = [] }: Surroundings,
 ): PlacementObstacle | undefined {
   const { node } = target;
+  if (!reachesVolumes(pod, node?.labels ?? {}, volumes)) return "volume";
   if (node !== undefined) {
     const matchLabels = pod.nodeSelector ?? {};
-    if (!reachesVolumes(pod, node.labels, volumes)) return "volume";
     if (!selects({ matchLabels, matchExpressions: [] }, node.labels)) return "nodeSelector";
     if (!meetsNodeAffinity(pod, node)) return "node affinity";
     if (avoidsNeighbour(pod, node.labels, neighbours)) return "anti-affinity";

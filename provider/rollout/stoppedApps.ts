@@ -1,7 +1,7 @@
 /** Finds the apps whose pods cannot move away from a node that goes down. Pure. */
 import { vmHostName } from "../../base/clusterConfig";
 import type { KubeObject } from "../../clients/kube/objectClient";
-import { parsePod } from "../../clients/kube/objects";
+import { blockingTaints, parseNodeTaint, parsePod } from "../../clients/kube/objects";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { getOrCreate } from "../../contract/collections";
@@ -25,6 +25,8 @@ export interface PodPlacement {
   volumes: readonly PersistentVolume[];
   /** By the name of the node. */
   nodes: ReadonlyMap<string, KubeNode>;
+  /** The taints that the site gives each member. Absent: only those of the nodes count. */
+  taints?: Readonly<Record<string, readonly string[]>> | undefined;
 }
 
 const REASONS: Readonly<Record<PlacementObstacle | "no node", string>> = {
@@ -46,7 +48,7 @@ interface Meanwhile extends Surroundings {
 /** Lists the apps that lose all their ready pods in a downtime. */
 export function predictStoppedApps(
   config: Pick<ClusterConfig, "members">,
-  { pods: objects, volumes, nodes }: PodPlacement,
+  { pods: objects, volumes, nodes, taints = {} }: PodPlacement,
   downtimes: readonly MemberDowntime[],
 ): ServiceOutage[] {
   const pods = objects.map(parsePod).filter(({ isFinished }) => !isFinished);
@@ -54,10 +56,17 @@ export function predictStoppedApps(
   for (const pod of pods.filter(isServing)) getOrCreate(apps, podAppName(pod), () => []).push(pod);
   const targetOf = (member: string): TargetNode => {
     const node = nodes.get(vmHostName(config, member));
-    return node === undefined ? {} : asTargetNode(node, isCordonedByOthers(node));
+    if (node !== undefined) return asTargetNode(node, isCordonedByOthers(node));
+    return { barriers: blockingTaints({ taints: (taints[member] ?? []).map(parseNodeTaint) }) };
   };
   const outages = downtimes.flatMap(({ when, down, workers }) => {
-    const isDown = ({ node }: Pod): boolean => down.some((one) => vmHostName(config, one) === node);
+    const isOn = (members: readonly string[], { node }: Pod): boolean =>
+      members.some((one) => vmHostName(config, one) === node);
+    const isDown = (pod: Pod): boolean => isOn(down, pod);
+    // An earlier step may have stopped the node of another pod.
+    const absent = Object.keys(config.members).filter((one) => !workers.includes(one));
+    const stops = (own: readonly Pod[]): boolean =>
+      own.some(isDown) && own.every((pod) => isDown(pod) || isOn(absent, pod));
     const meanwhile: Meanwhile = {
       when,
       down: down.map(targetOf).filter(({ node }) => node !== undefined),
@@ -68,7 +77,7 @@ export function predictStoppedApps(
         .map((pod) => ({ pod, nodeLabels: nodes.get(pod.node ?? "")?.labels ?? {} })),
     };
     return [...apps]
-      .filter(([, own]) => own.every(isDown))
+      .filter(([, own]) => stops(own))
       .map(([name, own]) => ({ name, occasions: listOccasions(own, meanwhile) }));
   });
   return mergeOutages(outages.filter(({ occasions }) => occasions.length > 0));
@@ -83,7 +92,9 @@ function listOccasions(pods: readonly Pod[], meanwhile: Meanwhile): string[] {
   if (pods.every(({ controller }) => controller === undefined)) {
     return [`${when}, and never returns (a pod without a controller)`];
   }
-  const obstacles = pods.flatMap((pod) => whyNoTargetTakes(pod, running, meanwhile) ?? []);
+  const obstacles = pods.flatMap(
+    (pod) => whyNoTargetTakes(pod, certainTargets(pod, running), meanwhile) ?? [],
+  );
   if (obstacles.length < pods.length) return [];
   const remedies = pods.map((pod) => whatBarsReturn(pod, meanwhile));
   const afterwards = remedies.includes(undefined) ? [] : remedies.slice(0, 1);
@@ -91,6 +102,14 @@ function listOccasions(pods: readonly Pod[], meanwhile: Meanwhile): string[] {
     ...obstacles.map((obstacle) => `${when} (${REASONS[obstacle]})`),
     ...afterwards.map((remedy = "") => `afterwards, until you ${remedy}`),
   ];
+}
+
+/** The labels of a node that has not joined are unknown, so it takes no pod that asks for any. */
+function certainTargets(pod: Pod, targets: readonly TargetNode[]): readonly TargetNode[] {
+  const { nodeSelector = {}, nodeAffinity, antiAffinity = [] } = pod;
+  const needsLabels =
+    Object.keys(nodeSelector).length > 0 || nodeAffinity !== undefined || antiAffinity.length > 0;
+  return needsLabels ? targets.filter(({ node }) => node !== undefined) : targets;
 }
 
 /**

@@ -11,6 +11,7 @@ import { warnOfKeptVolumes } from "../vm/keptVolumes";
 import { memberVmInputs } from "../vm/memberVm";
 import { refuseEtcdAlarm } from "../member/alarms";
 import { checkDrainBeforeRestart, ifClusterAnswers } from "../member/drainCheck";
+import { reportMemberOutages } from "../member/outages";
 import { refuseOperatorKeyLoss } from "../vm/operatorKeys";
 import { explainVmMove } from "../move/explain";
 import { isOnOtherHost, refuseUnstatedMove } from "../move/place";
@@ -142,12 +143,15 @@ export async function explainMemberChange(
   const { restartsOnlyK0s, text } = areAllStopped(context)
     ? { restartsOnlyK0s: false, text: "" }
     : effectOnMember(found, node, before);
+  const ofVm = planVmChange(wanted, state, earlier);
+  const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
+  if (state.running && (found.movesFrom || ["restart", "k0sRestart", "stop"].includes(effect))) {
+    await reportMemberOutages(context, node.name, !wanted.running);
+  }
   if (found.movesFrom) {
     // `MicroVm` moves a member that is down.
     return state.running ? explainVmMove(context, wanted, found.movesFrom, text) : undefined;
   }
-  const ofVm = planVmChange(wanted, state, earlier);
-  const effect = restartsOnlyK0s ? "k0sRestart" : ofVm.effect;
   const ofPods = await explainStalePods(context, node, found, before);
   const more = [text, ofPods].filter((part) => part !== "");
   const reason = [ofVm.reason, ...more].filter((part) => part !== "").join("; ");

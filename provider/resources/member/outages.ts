@@ -1,15 +1,18 @@
 /** Tells in a preview which Services and apps the planned steps interrupt. Only reads. */
-import { isUnanswered, errorText } from "../../../base/errors";
+import { ignoreUnreachable, isUnanswered, errorText } from "../../../base/errors";
 import { within } from "../../../base/wait";
 import { ANSWER_SECONDS } from "../../../clients/host/guest";
+import { findMember } from "../../../clients/k0s/members";
 import { ONE_PAGE } from "../../../clients/kube/objectClient";
 import { listPolicies } from "../../../clients/kube/servicePools";
 import { listLoadBalancers } from "../../../clients/kube/services";
 import { listPersistentVolumes } from "../../../clients/kube/volumes";
 import { getOrCreate } from "../../../contract/collections";
+import { siteUrnPrefix } from "../../../contract/components";
 import { serviceOutageLines } from "../../../contract/outages";
+import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
-import { predictServiceOutages } from "../../rollout/planOutages";
+import { downtimeOf, predictServiceOutages } from "../../rollout/planOutages";
 import type { ServiceAnnouncements, MemberDowntime } from "../../rollout/planOutages";
 import { predictStoppedApps } from "../../rollout/stoppedApps";
 import type { PodPlacement } from "../../rollout/stoppedApps";
@@ -18,6 +21,8 @@ type Reading = ServiceAnnouncements & PodPlacement;
 
 /** The cluster and the reboots of all hypervisors share one reading. */
 const readings = new WeakMap<Context["pool"], Promise<Reading>>();
+/** The members whose downtime has been reported. */
+const reported = new WeakMap<Context["pool"], string[]>();
 
 async function readCluster(context: Context): Promise<Reading> {
   const cluster = context.pool.cluster();
@@ -37,14 +42,16 @@ async function readCluster(context: Context): Promise<Reading> {
 export async function reportOutages(
   context: Context,
   downtimes: readonly MemberDowntime[],
+  taints?: PodPlacement["taints"],
 ): Promise<string[]> {
   if (downtimes.length === 0) return [];
   const { pool, log, urn } = context;
+  getOrCreate(reported, pool, () => []).push(...downtimes.flatMap(({ down }) => down));
   const reading = getOrCreate(readings, pool, () => readCluster(context));
   try {
     const { config } = pool.cluster();
     const services = predictServiceOutages(config, await reading, downtimes);
-    const apps = predictStoppedApps(config, await reading, downtimes);
+    const apps = predictStoppedApps(config, { ...(await reading), taints }, downtimes);
     if (services.length + apps.length > 0) {
       log.notice({ kind: "services", urn, services, ...(apps.length > 0 && { apps }) });
     }
@@ -59,3 +66,26 @@ export async function reportOutages(
     return [];
   }
 }
+
+/**
+ * Reports a downtime that the plan of the cluster lacks: `--target` has skipped that resource, or
+ * only the member knows of its change. The check of the drain warns if the API does not answer.
+ */
+export async function reportMemberOutages(
+  context: Context,
+  name: string,
+  isStop: boolean,
+): Promise<void> {
+  if (reported.get(context.pool)?.includes(name) === true || isApiStopped(context)) return;
+  const members = await context.pool
+    .cluster()
+    .members(within(context, ANSWER_SECONDS))
+    .catch(ignoreUnreachable);
+  if (members === undefined || findMember(members, name)?.isHealthy !== true) return;
+  const when = isStop ? `after ${name} stops` : `while ${name} restarts`;
+  await reportOutages(context, [downtimeOf(when, [name], members)]);
+}
+
+/** For lines that repeat a notice. A Site prints its plan from the notices. */
+export const unlessInSite = ({ urn }: Context, lines: string[]): string[] =>
+  siteUrnPrefix(urn) === undefined ? lines : [];

@@ -129,3 +129,22 @@ test("a pod without a controller never returns, although another worker has room
     "shop/debug meanwhile, and never returns (a pod without a controller)",
   ]);
 });
+
+test("an app stops with its last pod, if an earlier step has stopped the other", async () => {
+  expect(await stoppedBy(["kw3"], [])).toContain("shop/replicated meanwhile (no other worker)");
+});
+
+test.each([
+  [[], []],
+  [["gpu=yes:NoSchedule"], ["shop/web meanwhile (no other worker takes it)"]],
+])("a worker that joins with the taints %j", async (kw4, expected) => {
+  const placement = {
+    pods: [parseKubeObject(pod("web", READY, { nodeName }))],
+    volumes: [],
+    nodes: new Map(),
+    taints: { kw4 },
+  };
+  const downtime = { when: "meanwhile", down: ["kw3"], workers: ["kw4"], interruptsApi: false };
+  const apps = predictStoppedApps({ members: MEMBERS }, placement, [downtime]);
+  expect(apps.map(({ name, occasions }) => `${name} ${occasions.join()}`)).toEqual(expected);
+});
