@@ -45,6 +45,8 @@ export const fluxPlanSchema = z.object({
   released: z.array(fluxLoss).optional(),
   /** The claims that get the volume of an earlier one, as NAMESPACE/NAME. Absent: none. */
   renamed: z.array(z.object({ claim: z.string(), from: z.string() })).optional(),
+  /** The workloads whose pods are replaced, as NAMESPACE/NAME. Absent: none. */
+  restartedApps: z.array(z.string()).optional(),
   /** How to keep the data of the claims among `losses`. Absent: nothing would keep it. */
   advice: z.string().optional(),
   /** Only those with changes, and first those that delete. */

@@ -3,7 +3,7 @@ import { ownCommand } from "./commands";
 import { FLUX_ACTIONS } from "./fluxPlan";
 import type { FluxAction, FluxChange, FluxPlan, KustomizationPlan } from "./fluxPlan";
 import { DOCS } from "./manual";
-import { capList, plural } from "./plural";
+import { capList, plural, shortList } from "./plural";
 
 /** How many changes of one Kustomization are shown. All deletions and PVCs are shown too. */
 export const MAX_FLUX_CHANGES_SHOWN = 20;
@@ -28,6 +28,7 @@ export function fluxPlanLines(plan: FluxPlan): string[] {
   return [
     ...fluxDataLossLines(plan),
     ...fluxRenameLines(plan),
+    ...fluxRestartLines(plan),
     ...(plan.kustomizations.length === 0 ? [] : [`${describeWhenFluxActs(plan)}:`]),
     ...allKustomizationLines(plan),
     ...plan.unread.map((what) => `not in the plan of Flux: ${what}`),
@@ -51,6 +52,12 @@ export const fluxRenameLines = ({ renamed = [] }: FluxPlan): string[] =>
     const volume = from === claim ? "its released volume" : `the volume of ${from}`;
     return `data kept: PersistentVolumeClaim ${claim} gets ${volume}`;
   });
+
+function fluxRestartLines({ restartedApps = [] }: FluxPlan): string[] {
+  if (restartedApps.length === 0) return [];
+  const apps = shortList(MAX_FLUX_CHANGES_SHOWN, restartedApps);
+  return [`app restarts ${apps}: Flux changes the pod template`];
+}
 
 const printable = (line: string): string => line.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]+/gu, " ");
 

@@ -41,6 +41,7 @@ import {
 } from "./inventory";
 import type { Ref } from "./inventory";
 import { isReleaseDiff, helmReleaseChanges, liveTreeVersion, whyHelmReinstalls } from "./releases";
+import { replacesPods } from "./restarts";
 import { isBeingDeleted, warnOfPendingDeletion } from "./terminating";
 
 /** Limits the time of a preview: each dry run costs two requests. */
@@ -259,6 +260,11 @@ async function recordChange(
   } else if (found !== undefined && result !== undefined) {
     await forecastScaleDown(draft, label, found, result);
   }
+  const [was, willBe] =
+    found && result && !(result instanceof ApiFailure)
+      ? [found, result]
+      : [one.before && withoutIgnored(one.before, content, one.ignored).object, content.object];
+  if (exists && was && replacesPods(was, willBe)) draft.restarted.push({ by: label, ref });
   if (isKind(ref, RESOURCE_SET) && details.length > 0) {
     draft.unread.push(
       `the objects of ${objectLabel(ref)}: only the cluster evaluates its templates`,

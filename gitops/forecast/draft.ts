@@ -50,6 +50,8 @@ export class FluxDraft {
   readonly losses = new Map<string, ForecastLoss>();
   /** By id. Also those that go with another one. */
   readonly touched = new Map<string, TouchedObject>();
+  /** The workloads whose pods are replaced. */
+  readonly restarted: TouchedObject[] = [];
   /** Ids of all objects that go. */
   readonly deleted = new Set<string>();
   /** Every way in which data goes that the new tree needs. Each has its own remedy. */

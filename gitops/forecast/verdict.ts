@@ -86,10 +86,14 @@ export function buildFluxPlan(
   };
   const released = judged.filter(({ data }) => data === "released").map(described);
   const advice = adviceOf(judged, delivery);
+  const restarted = draft.restarted
+    .filter(({ by }) => draft.whyHeld(by) === "")
+    .map(({ ref }) => mask(`${ref.namespace}/${ref.name}`));
   return {
     isPushed: delivery.isPushed,
     losses: judged.filter(({ data }) => data !== "released").map(described),
     ...(released.length > 0 && { released }),
+    ...(restarted.length > 0 && { restartedApps: [...new Set(restarted)].sort() }),
     ...(advice !== undefined && { advice }),
     kustomizations: kustomizations.sort((a, b) => deletes(b) - deletes(a)),
     unread: [...new Set(unreadOf(draft))].map(mask),

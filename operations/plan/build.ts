@@ -153,12 +153,14 @@ function fluxField(notices: RunNotices): { flux?: FluxPlan } {
     .filter((plan) => fluxPlanLines(plan).length > 0);
   const released = plans.flatMap((plan) => plan.released ?? []);
   const renamed = plans.flatMap((plan) => plan.renamed ?? []);
+  const restartedApps = plans.flatMap((plan) => plan.restartedApps ?? []);
   const advice = plans.find((plan) => plan.advice !== undefined)?.advice;
   const flux = {
     isPushed: plans.every(({ isPushed }) => isPushed),
     losses: plans.flatMap(({ losses }) => losses),
     ...(released.length > 0 && { released }),
     ...(renamed.length > 0 && { renamed }),
+    ...(restartedApps.length > 0 && { restartedApps }),
     ...(advice !== undefined && { advice }),
     kustomizations: plans.flatMap(({ kustomizations }) => kustomizations),
     unread: plans.flatMap(({ unread }) => unread),

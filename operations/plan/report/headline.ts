@@ -193,6 +193,7 @@ function fluxPhrases({ flux }: PreviewModel): string[] {
   const isPartial = (flux?.unread.length ?? 0) > 0;
   if (isPartial) actions.push(actions.length === 0 ? "may change objects" : "may change more");
   return [
+    ...phrase(flux?.restartedApps ?? [], "# app restarts", "# apps restart"),
     ...phrase(flux?.released ?? [], "# volume is released", "# volumes are released"),
     ...(actions.length === 0 ? [] : [`Flux ${list(actions)}`]),
   ];

@@ -82,6 +82,7 @@ export function renderPlanOverview(model: PreviewModel): string {
     ...serviceOutageLines(model.stoppedApps ?? []).map(
       (text) => `- **Apps that stop**: ${code(text, MAX_OUTAGE_TEXT)}`,
     ),
+    line("Apps that restart", model.flux?.restartedApps ?? []),
     line("Members that leave the cluster", membersThat("leave")),
     line("Dead members that are removed", membersThat("remove")),
     lines("Deleted", deletedResources(model).map(formatDeletion)),

@@ -189,3 +189,32 @@ test("a new fixed address is not shown as a new order of the pool", () => {
   const key = { kind, namespace: "", name: metadata.name };
   expect(lines.map((line) => explainPoolOrder(key, line))).toEqual(["its fixed addresses change"]);
 });
+
+describe("an app restarts", () => {
+  const running = (image: string): JsonMap => ({
+    template: { spec: { containers: [{ name: "db", image }] } },
+  });
+  const after = (kind: string, spec: JsonMap) =>
+    forecastOf(
+      { root, app: [workload(kind, "db", running("db:1"))] },
+      { app: [workload(kind, "db", spec)] },
+    );
+
+  test.each(["Deployment", "StatefulSet", "DaemonSet"])(
+    "with the template of a %s",
+    async (kind) => {
+      const { text } = await after(kind, running("db:2"));
+      expect(text).toContain("app restarts demo/db: Flux changes the pod template");
+    },
+  );
+
+  test.each<[string, JsonMap]>([
+    ["with more replicas", { ...running("db:1"), replicas: 2 }],
+    ["without replicas", { ...running("db:2"), replicas: 0 }],
+    ["with OnDelete", { ...running("db:2"), updateStrategy: { type: "OnDelete" } }],
+  ])("not %s", async (_, spec) => {
+    const { text, plan } = await after("StatefulSet", spec);
+    expect(text).toContain("change StatefulSet demo/db");
+    expect(plan.restartedApps).toBeUndefined();
+  });
+});
