@@ -11,7 +11,7 @@ import type { Limits } from "../../base/wait";
 import { callFromWait } from "../host/operation";
 import { Applier, apiGroupPath, sortForApply, objectApiPath, listServedKinds } from "../kube/apply";
 import type { ObjectToApply, ApiResourceList } from "../kube/apply";
-import { ApiFailure } from "../kube/failure";
+import { ApiFailure, ApiSilence } from "../kube/failure";
 import { PAGE_SIZE } from "../kube/lists";
 import { KubeRestClient } from "../kube/objectClient";
 import type { KubeObject, KubeRequestSender } from "../kube/objectClient";
@@ -83,6 +83,7 @@ export class LiveObjectInventory {
       try {
         classify(manifest, await lookup, findings);
       } catch (error) {
+        if (error instanceof ApiSilence) throw error;
         // One kind can fail, for example by its webhook. That must not block the repairing upgrade.
         if (!(error instanceof ApiFailure || isUnanswered(error))) throw error;
         const why = error instanceof ProviderError ? error.what : error.message;

@@ -76,6 +76,9 @@ function remedyOf(error: ApiFailure): string | undefined {
   return isNamespaceEnding(error) ? ENDING_NAMESPACE_REMEDY : undefined;
 }
 
+/** No API has answered at all, so the failure says nothing about the object of the request. */
+export class ApiSilence extends ProviderError {}
+
 /** The error if no controller answers. Each cause begins with the name of its controller. */
 export function noControllerError(
   cluster: string,
@@ -98,12 +101,8 @@ export function noControllerError(
     connectionRemedy(errors, controllers) ??
     "If k0s is stopped on the controllers, up starts it, like systemctl start k0s. Otherwise, " +
       `check its log: ${ownCommand(`ssh ${first} journalctl -u k0s`)}\n  ${LOST_CLUSTER_REMEDY}`;
-  return new ProviderError(
-    "unreachable",
-    `${what}: ${causes.join("; ")}`,
-    remedy,
-    `cluster ${cluster}`,
-  );
+  const Failure = errors.some((error) => error instanceof ApiFailure) ? ProviderError : ApiSilence;
+  return new Failure("unreachable", `${what}: ${causes.join("; ")}`, remedy, `cluster ${cluster}`);
 }
 
 /** Removes the rejected values that Kubernetes quotes, because they may derive from secrets. */

@@ -1,5 +1,5 @@
 /** The remedy when no controller answers. It depends on why they do not. Pure. */
-import { ProviderError, isLoginRejected } from "../../base/errors";
+import { ProviderError, hasReason, isLoginRejected } from "../../base/errors";
 import type { ErrorReason } from "../../base/errors";
 import { ownCommand } from "../../contract/commands";
 import { nodeErrorCode } from "../../contract/errors";
@@ -46,7 +46,13 @@ const tlsRemedies = (restart: string): [code: RegExp, remedy: string][] => [
   ],
 ];
 
+/** A timeout says nothing about k0s or its data. */
+const timeoutRemedy = (controller: string): string =>
+  `Repeat the command. If ${controller} stays silent, check the load of its hypervisor, and its ` +
+  `console: ${ownCommand(`logs ${controller}`)}`;
+
 function remedyOf(error: unknown, controller = "NAME"): string | undefined {
+  if (hasReason(error, "deadline")) return error.remedy ?? timeoutRemedy(controller);
   if (error instanceof ProviderError) return error.remedy;
   const code = String(nodeErrorCode(error));
   const restart = ownCommand(`ssh ${controller} systemctl restart k0s`);

@@ -34,9 +34,9 @@ export function findDrift(log: PulumiLog, isWhole: boolean): Drift[] {
     if (!isRecordedByNode(refresh, refreshes)) return found;
     return found.filter(({ path }) => !CHANGED_BY_NODE.includes(splitPropertyPath(path)[0] ?? ""));
   });
-  const seen = new Set(read.map(keyOf));
   const reported = steps.flatMap((step) => ofStep(step, isWhole));
-  return [...read, ...reported.filter((drift) => !seen.has(keyOf(drift)))]
+  const isUnseen = (drift: Found): boolean => !read.some((one) => isPartOf(one, drift));
+  return [...read, ...reported.filter(isUnseen)]
     .map((drift) => ({ ...drift, isConsequence: isConsequence(drift, reported) }))
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
@@ -107,11 +107,16 @@ type Found = Omit<Drift, "isConsequence">;
  * Whether the drift only follows from other drift that the provider names. `reported`: the drift
  * that the provider names. Its paths can be lists or maps.
  */
-function isConsequence({ resource, path }: Found, reported: readonly Found[]): boolean {
-  const ofResource = reported.filter((drift) => drift.resource === resource);
-  const isNamed = (drift: Found): boolean =>
-    path === drift.path || ["[", "."].some((mark) => path.startsWith(drift.path + mark));
-  return ofResource.length > 0 && !ofResource.some(isNamed);
+function isConsequence(drift: Found, reported: readonly Found[]): boolean {
+  const ofResource = reported.filter(({ resource }) => resource === drift.resource);
+  return ofResource.length > 0 && !ofResource.some((named) => isPartOf(drift, named));
+}
+
+/** `changed[0]` is part of `changed`, and each path is part of itself. */
+function isPartOf(part: Found, whole: Found): boolean {
+  if (part.resource !== whole.resource) return false;
+  const isInside = ["[", "."].some((mark) => part.path.startsWith(whole.path + mark));
+  return isInside || part.path === whole.path;
 }
 
 const keyOf = ({ resource, path }: Found): string => JSON.stringify([resource, path]);

@@ -1,6 +1,8 @@
 /** If no controller answers, the remedy depends on why. */
 import { ProviderError } from "../../../../base/errors";
-import { noControllerError } from "../../../../clients/kube/failure";
+import { LiveObjectInventory } from "../../../../clients/helm/inventory";
+import type { Manifest } from "../../../../clients/helm/manifests";
+import { ApiFailure, noControllerError } from "../../../../clients/kube/failure";
 
 const remedyOf = (...errors: unknown[]) => noControllerError("prod", ["c1: closed"], errors).remedy;
 
@@ -30,4 +32,24 @@ test("the remedy names the controller that has the fault", () => {
     [new Error("closed"), wrongName],
   );
   expect(remedy).toContain("pulumi-microvm ssh c2 systemctl restart k0s");
+});
+
+test("a login that times out is no sign of lost data", () => {
+  const remedy = remedyOf(new ProviderError("deadline", "c1: timed out while logging in"));
+  expect(remedy).toMatch(/^Repeat the command.*logs c1/);
+  expect(remedy).not.toContain("recover");
+});
+
+test("a silent cluster is one failure, and no fault of the kind that was read", async () => {
+  const call = { deadline: Infinity, signal: new AbortController().signal };
+  const manifest = { apiVersion: "apps/v1", kind: "Deployment", name: "a" } as Manifest;
+  const compareAfter = (cause: Error) => {
+    const request = () => Promise.reject(noControllerError("prod", ["c1: failed"], [cause]));
+    return new LiveObjectInventory({ request }).compare(call, [manifest], "a=b");
+  };
+  await expect(compareAfter(new ProviderError("deadline", "c1: timed out"))).rejects.toThrow(
+    "no controller of the cluster answers",
+  );
+  const { unread } = await compareAfter(new ApiFailure(500, "InternalError", "conversion failed"));
+  expect(unread).toContain("the kind Deployment cannot be read");
 });

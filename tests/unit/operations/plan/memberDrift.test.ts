@@ -56,3 +56,13 @@ describe("a VM that has restarted", () => {
     expect(paths({ booted: "/b", system: "/other" })).toEqual(["booted", "system"]);
   });
 });
+
+test("a list that has drifted is named once, by its items", () => {
+  const outputs = { changed: ["DaemonSet agent"] };
+  const { model } = build([
+    refresh("Backups", "pvcs", { oldOutputs: { changed: [] }, newOutputs: outputs }),
+    step("Backups", "pvcs", { oldOutputs: outputs, diff: { changed: "output" } }),
+    END,
+  ]);
+  expect(model.drift).toMatchObject([{ path: "changed[0]", isConsequence: false }]);
+});
