@@ -41,6 +41,7 @@ import type { HypervisorOutput } from "./hypervisorHost";
 import { siteLifetime } from "./lifetime";
 import { MicroVm } from "./microVm";
 import type { VmOutput } from "./microVm";
+import { printPlanAtEnd } from "./plan";
 import { clusterJson, providerHostsJson } from "./providerInputs";
 import { digestOfSite } from "./project/project";
 import { awaitRegistrations, dependencyOrFail } from "./sdk/registration";
@@ -166,6 +167,7 @@ export class Site extends pulumi.ComponentResource {
       ...(backupSchedule && { backupSchedule }),
       ...(webServices.length > 0 && { webServices }),
     });
+    printPlanAtEnd(this, microvm);
   }
 
   /** The hypervisor of that name. */

@@ -7,7 +7,7 @@ import { printableLines } from "../../base/printable";
 import { ownCommand } from "../../contract/commands";
 import { errorText } from "../../contract/errors";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { fluxDataLossLines, fluxPlanLines } from "../../contract/fluxPlanText";
+import { fluxPlanLines } from "../../contract/fluxPlanText";
 import type { PvcRename } from "../../contract/renames";
 import { forecast, forecastWithoutCommit } from "../../gitops/forecast/forecast";
 import type { FluxForecast } from "../../gitops/forecast/forecast";
@@ -18,6 +18,7 @@ import type { JsonMap } from "../../gitops/tree/json";
 import { dataTexts, isKustomization, isSame, kubeKey } from "../../gitops/tree/objects";
 import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
 import { enforceFluxPlan, writeCliNotice } from "../confirmed";
+import { addFluxPlan } from "../plan";
 import { lastOutputsOfOwnObjects, lastOutputsOfType } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
@@ -128,9 +129,7 @@ function unknownAfter(error: unknown, isPushed: boolean): FluxForecast {
 }
 
 async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
-  const lines = fluxPlanLines(plan);
-  if (lines.length === 0) return;
-  const deletesData = fluxDataLossLines(plan).length > 0;
-  await (deletesData ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), parent);
+  if (fluxPlanLines(plan).length === 0) return;
+  addFluxPlan(plan);
   writeCliNotice({ kind: "flux", urn: (await knownOutput(parent.urn)) ?? "", ...plan });
 }

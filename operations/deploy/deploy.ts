@@ -3,11 +3,8 @@
  * in how they get consent. The guards of data are in the program and the provider, so they also
  * hold for plain Pulumi.
  */
-import { addTargetToCommands } from "../../base/advice";
-import { parseUrn } from "../../base/urn";
 import { ownCommand } from "../../contract/commands";
 import type { ConfirmedLosses } from "../../contract/confirmation";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { openSiteForBaseline } from "../ending/baseline";
 import type { Baseline } from "../ending/baseline";
 import { problemsOfUp } from "../plan/build";
@@ -193,13 +190,10 @@ function showFailedRun(terminal: Terminal, plan: WholePlan, run: PulumiRunOutput
   return { state: "failed run", run };
 }
 
-/** Whether the plan already shows this message, as a warning or in its lines about Flux. */
+/** Whether the plan already shows this message as a warning. */
 export function isMessageInPlan(
-  { warnings, flux }: PreviewModel,
+  { warnings }: PreviewModel,
   { urn, text }: EngineDiagnostic,
 ): boolean {
-  if (warnings.some((one) => one.text === text && one.resource === urnLabel(urn))) return true;
-  const ofFlux = flux === undefined ? [] : fluxPlanLines(flux);
-  const logged = addTargetToCommands(ofFlux.join("\n"), { stack: parseUrn(urn).stack });
-  return `${logged}\n`.startsWith(`${text}\n`);
+  return warnings.some((one) => one.text === text && one.resource === urnLabel(urn));
 }

@@ -1,14 +1,10 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
-import { addTargetToCommands } from "../../base/advice";
-import { parseUrn } from "../../base/urn";
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand } from "../../contract/commands";
 import { describeClaimLoss } from "../../contract/deletedClaims";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { Notice } from "../../contract/notices";
-import { plain as withoutColors } from "../pulumi/events";
 import type { EngineDiagnostic, PulumiLog } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
 import { isComponentUrn, isOwnUrn, isUserKubernetesUrn, urnLabel } from "../pulumi/urn";
@@ -132,25 +128,17 @@ const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
     .filter((step) => isResource(step, "ClusterApi"))
     .some(({ before, after }) => [before, after].some((one) => one?.inputs.stopped === true));
 
-/** The plan as the program logs it. */
-function loggedLines(notice: Notice<"flux">): string[] {
-  const { stack } = parseUrn(notice.urn);
-  return fluxPlanLines(notice).map((line) => addTargetToCommands(line, { stack }));
-}
-
 /** All warnings except those that repeat a problem, the plan, or an unreadable host. */
 export function collectPreviewWarnings(
   log: PulumiLog,
   problems: readonly PlanProblem[],
-  { flux, claimLosses }: RunNotices,
+  { claimLosses }: RunNotices,
 ): PlanProblem[] {
-  const ofFlux = new Set(flux.flatMap(loggedLines).map(withoutColors));
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
     claimLosses.some((loss) => text.startsWith(describeClaimLoss(loss))) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||
-    problems.some((problem) => text.startsWith(problem.text)) ||
-    text.split("\n").every((line) => ofFlux.has(line.trim()));
+    problems.some((problem) => text.startsWith(problem.text));
   const found = log.diagnostics
     .filter(({ severity, text }) => severity === "warning" && !repeats(text))
     .map(({ urn, text }): PlanProblem => {

@@ -4,6 +4,7 @@ import type { PathChanges } from "../../base/diff";
 import { InitFailed, ResourceReadFailed, PartialFailure, ProviderError } from "../../base/errors";
 import { isUnanswered, errorText } from "../../base/errors";
 import { asOwner } from "../../base/ownership";
+import { siteUrnPrefix } from "../../contract/components";
 import { checkInputSchema, checkImmutableInputs, isMoved } from "./inputChecks";
 import {
   isHostOffLimits,
@@ -224,11 +225,17 @@ class Lifecycle<I extends object, S extends object> implements ResourceHandler {
     }
   }
 
-  /** Reports a change in a preview: one line for people, and the plan for programs. */
+  /**
+   * Reports a change in a preview: one line for people, and the plan for programs. A Site prints
+   * the lines of its resources together.
+   */
   private async report(context: Context, change: CreateOrUpdate<I, S>): Promise<void> {
     const { urn, log } = context;
-    const line = await this.resource.explain?.(context, change);
-    if (line !== undefined) log.info(urn, line);
+    const text = await this.resource.explain?.(context, change);
+    if (text !== undefined) {
+      if (siteUrnPrefix(urn) === undefined) log.info(urn, text);
+      else log.notice({ kind: "explanation", urn, text });
+    }
     const plan = this.resource.plan?.(change.inputs, change.observed, change.before);
     if (plan !== undefined) log.notice({ kind: "plan", urn, ...plan });
   }

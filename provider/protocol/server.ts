@@ -8,6 +8,7 @@ import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
 import { ASKS_ENV } from "../../contract/consent";
+import { READ_PLAN_TOKEN } from "../../contract/readPlan";
 import { parseUrn } from "../../base/urn";
 import { addStackToErrorAdvice } from "./advisedError";
 import { proxyKubeDryRun, protectManagedFields } from "./askCluster";
@@ -24,6 +25,7 @@ import { toEngineText } from "../../base/printable";
 import type { ResourceHandler, CheckedInputs, Context } from "../lifecycle/resource";
 import type { EngineLog } from "../../base/log";
 import * as messages from "./messages";
+import { PlanKeeper } from "./planKeeper";
 import { removePluginKubeconfigs } from "./pluginKubeconfigs";
 import type { RegisteredResources } from "./registeredResources";
 import { RESOURCES_BY_TOKEN } from "../resources";
@@ -50,15 +52,18 @@ const FUNCTIONS = new Map([
 /** The state of one provider process. */
 export class ProviderServer {
   private pool: HostPool | undefined;
+  private readonly plan = new PlanKeeper();
+  private readonly log: EngineLog;
   private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
   private readonly destroyGuard: DestroyGuard;
 
   constructor(
-    private readonly log: EngineLog,
+    log: EngineLog,
     private readonly version: string,
     private readonly registered: RegisteredResources,
   ) {
+    this.log = this.plan.listenTo(log);
     this.unread = new UnreadResources(registered);
     this.destroyGuard = new DestroyGuard(process.cwd(), registered);
     // Every running call adds a listener.
@@ -114,6 +119,7 @@ export class ProviderServer {
         const checked = resourceOf(urn).check(newsOf(request), oldsOf(request));
         this.noteCluster(urn, checked.inputs);
         this.registered.add(urn, checked.object);
+        this.plan.addTarget(urn);
         const faults = faultsWithSiteKeys(urn, checked).map(({ property, reason }) => ({
           property,
           reason: adviseThroughEngine(reason, { stack: parseUrn(urn).stack }),
@@ -234,6 +240,7 @@ export class ProviderServer {
 
   private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {
     const token = message.getTok();
+    if (token === READ_PLAN_TOKEN) return messages.encodeInvokeResponse(this.plan.take());
     const call = FUNCTIONS.get(token);
     if (call === undefined) throw new ProviderError("input", `unknown function ${token}`);
     if (this.pool === undefined) throw new Error("Configure was not called");

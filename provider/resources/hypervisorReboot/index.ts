@@ -17,7 +17,7 @@ import type { CreateOrUpdate, Context, ResourceDefinition } from "../../lifecycl
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { checkDrainBeforeRestart } from "../member/drainCheck";
 import { warnOfClusterLock } from "../member/lockWarning";
-import { reportOutages } from "../member/outages";
+import { reportOutages, unlessInSite } from "../member/outages";
 import { refuseHostObstacles } from "../shared/obstacles";
 import { isFormerName } from "../shared/renamed";
 import { endTrialBoot, rebootToTrial } from "../nixosSystem/boot";
@@ -70,7 +70,8 @@ async function explain(
   const down = nameList(membersOnHost(config, host));
   // The plan of the cluster reports a stop of the API.
   const isServing = members !== undefined && !isApiStopped(context);
-  const outages = await reportOutages(context, isServing ? [downtimeOf(when, down, members)] : []);
+  const downtimes = isServing ? [downtimeOf(when, down, members)] : [];
+  const outages = unlessInSite(context, await reportOutages(context, downtimes));
   if (isNeeded === undefined) {
     return [`${wanted.host}: reboots if the kernel changes: ${drained}`, ...outages].join("\n");
   }

@@ -62,7 +62,7 @@ import {
 } from "../member/upgradeBackup";
 import { describeRemovedApis, removedApisInUse } from "./health";
 import { warnOfClusterLock } from "../member/lockWarning";
-import { reportOutages } from "../member/outages";
+import { reportOutages, unlessInSite } from "../member/outages";
 import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
 import { finishClusterRestore } from "./endRestore";
 import { storeDataOfRecovery } from "./plannedData";
@@ -153,8 +153,8 @@ async function explain(
   if (report === undefined && isApiStopped(context)) return undefined;
   if (report === undefined) return awaitedControllers(view).join("\n") || undefined;
   context.log.notice({ kind: "cluster", urn: context.urn, ...report.plan });
-  const outages = isRunning ? await reportOutages(context, report.downtimes) : [];
-  return [report.text, ...outages].join("\n");
+  const outages = isRunning ? await reportOutages(context, report.downtimes, wanted.taints) : [];
+  return unlessInSite(context, [report.text, ...outages]).join("\n") || undefined;
 }
 
 /** Lists API versions that clients still use and the upgrade removes. Empty if no API answers. */

@@ -24,6 +24,7 @@ import { mayChangeHost, movedFromRemedy } from "../move/place";
 import { isFormerName } from "../shared/renamed";
 import { renameVmIfPending } from "../vm/rename";
 import type { VmDriftProperty } from "../../../contract/changes/drift";
+import { ownCommand } from "../../../contract/commands";
 import { vmHostAndSizeText } from "../../../contract/sizes";
 import { requireMachineId } from "../../../observation/machineId";
 import { requiredTapChange } from "../vm/tap";
@@ -216,6 +217,11 @@ const onOneHost: ResourceDefinition<VmSpec, State> = {
       context.log.notice({ kind: "found", urn: context.urn, found: "kept" });
     }
     const line = explainVmChange(own, observed, before);
+    // Also after `--replace`, which is how other providers restart a VM.
+    if (line === undefined && isNew && observed?.running === true) {
+      const restart = ownCommand(`restart ${inputs.name}`);
+      return `${inputs.name}: it is taken over as it runs. To restart it, run: ${restart}`;
+    }
     if (line === undefined || isNew || !(await isVmLeaving(context, inputs, observed))) return line;
     return `${line}; it leaves ${observed?.member ?? "the cluster"} first`;
   },

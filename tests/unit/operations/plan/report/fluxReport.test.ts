@@ -1,12 +1,10 @@
 /** The plan of Flux, and warnings about what runs, in the terminal and in the comment. */
-import { addTargetToCommands } from "../../../../../base/advice";
 import type { PreviewResult } from "../../../../../operations/plan/build";
 import { planComment, renderFullPlanReport } from "../../../../../operations/plan/report/comment";
 import { MAX_COMMENT_BYTES } from "../../../../../operations/plan/report/cut";
 import { formatPlanSummary } from "../../../../../operations/plan/report/text";
 import { makeStdioTerminal } from "../../../../../operations/terminal/terminal";
 import type { FluxAction, FluxChange, FluxPlan } from "../../../../../contract/fluxPlan";
-import { fluxPlanLines } from "../../../../../contract/fluxPlanText";
 import { END, build, said, step, urnOf } from "../eventLog";
 
 const urn = urnOf("GitSeed", "git");
@@ -42,7 +40,7 @@ const linesOf = ({ model }: PreviewResult): string[] =>
   formatPlanSummary(model, RUN, terminal).split("\n");
 
 test("the plan shows once, with its losses first, although no resource changes", () => {
-  const preview = previewOf({}, said("warning", fluxPlanLines(PLAN).join("\n"), urn));
+  const preview = previewOf({});
   expect(preview.model.flux).toEqual(PLAN);
   expect(linesOf(preview)).toEqual([
     "<red>site/prod: data lost in 1 Kubernetes object, " +
@@ -150,14 +148,7 @@ test("the hash covers the losses of a push, and nothing else of the plan", () =>
 
 test("a released claim is listed with the way back, and is no lost data", () => {
   const plan = { losses: [], released: [loss("db")], unread: [] };
-  const preview = previewOf(
-    plan,
-    said(
-      "warning",
-      addTargetToCommands(fluxPlanLines({ ...PLAN, ...plan }).join("\n"), { stack: "prod" }),
-      urn,
-    ),
-  );
+  const preview = previewOf(plan);
   const lines = linesOf(preview);
   expect(lines.slice(0, 5)).toEqual([
     "<yellow>site/prod: 1 volume is released, Flux deletes 1 object and changes 1 object",
@@ -169,6 +160,14 @@ test("a released claim is listed with the way back, and is no lost data", () => 
   const text = planComment(preview.model, RUN);
   expect(text).toMatch(/released \(1\)[^#]*shop\/db[^#]*reattach/);
   expect(text + lines.join()).not.toMatch(/lost|warning/i);
+});
+
+test("an app that restarts is in the headline, the terminal and the comment", () => {
+  const preview = previewOf({ losses: [], restartedApps: ["shop/db"] });
+  const lines = linesOf(preview);
+  expect(lines[0]).toContain("1 app restarts");
+  expect(lines).toContain("app restarts shop/db: Flux changes the pod template");
+  expect(planComment(preview.model, RUN)).toMatch(/Apps that restart.*`shop\/db`/);
 });
 
 test("the advice on lost claims shows once", () => {
