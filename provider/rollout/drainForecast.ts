@@ -120,9 +120,9 @@ function ofBudget(
 }
 
 /**
- * Completes a remedy that advises a change of the budgets of `pods`, if an operator would undo that.
- * Not each operator has a setting for its budget, but no budget prevents the deletion of a pod. That
- * is advised only for an app's single pod, which has no replica to wait for, and never for Ceph.
+ * Completes a remedy that advises a change of the budgets of `pods`, if an operator would undo it.
+ * An operator may have no setting for its budget, but no budget prevents the deletion of a pod.
+ * That is advised only for a budget's single pod, and never for a critical one such as an OSD.
  */
 export function withOperatorRemedy(
   remedy: string,

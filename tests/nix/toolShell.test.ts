@@ -31,7 +31,9 @@ in builtins.mapAttrs (_: package) ${PROGRAMS} // {
 
 const NIXPKGS = `{
   outputs = _: let on = ${PACKAGES};
-  in { legacyPackages = { x86_64-linux = on "x86_64-linux"; aarch64-linux = on "aarch64-linux"; }; };
+  in {
+    legacyPackages = { x86_64-linux = on "x86_64-linux"; aarch64-linux = on "aarch64-linux"; };
+  };
 }`;
 
 /** Our shell, from a nixpkgs with this version of Pulumi. */
