@@ -175,11 +175,15 @@ function load(text: string, file: string, { copy, stack = parse(file).name }: Re
 /** The issues that are about how a line is written, and not about its meaning. */
 const OF_SPELLING: readonly Issue["code"][] = ["syntax", "malformed", "wrong-type", "not-one-of"];
 
+/** Gives each line to its first such issue. */
 function withSourceLines(issues: readonly LocatedIssue[], text: string): LocatedIssue[] {
   const lines = text.split("\n");
+  const shown = new Set<number>();
   return issues.map((issue) => {
-    if (issue.position === undefined || !OF_SPELLING.includes(issue.code)) return issue;
-    return { ...issue, sourceLine: maskSourceLine(lines[issue.position.line - 1] ?? "") };
+    const line = issue.position?.line;
+    if (line === undefined || shown.has(line) || !OF_SPELLING.includes(issue.code)) return issue;
+    shown.add(line);
+    return { ...issue, sourceLine: maskSourceLine(lines[line - 1] ?? "") };
   });
 }
 

@@ -100,9 +100,7 @@ export function truncateIssues(issues: readonly LocatedIssue[]): LocatedIssue[] 
   const [first] = hidden;
   if (first === undefined || hidden.length === 1) return [...issues];
   const what = `${hidden.length.toLocaleString("en-US")} more issues begin here`;
-  const rest: LocatedIssue = { ...first, code: "limit", what, remedy: "correct those above first" };
-  delete rest.sourceLine;
-  return [...shown, rest];
+  return [...shown, { ...first, code: "limit", what, remedy: "correct those above first" }];
 }
 
 /** A remedy can list names, or quote a key of SSH. */

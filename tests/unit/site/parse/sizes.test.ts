@@ -40,9 +40,10 @@ test("values that only pass through to the cluster have no such limits", () => {
 test("a wrong list gives a few lines, and hides no other issue", () => {
   const network = `network: { nameservers: [${items(1_000, (n) => `"!${n}"`)}] }\n`;
   const lines = messageFor(network + SITE.replace("vcpu: 1", "vcpu: 0")).split("\n");
-  expect(lines).toHaveLength(12);
-  expect(lines[10]).toContain("profiles.worker.vcpu");
-  expect(lines[11]).toContain("network.nameservers[10]: 990 more issues begin here");
+  expect(lines).toHaveLength(13);
+  expect(lines[1]).toMatch(/^ {2}1 \| network: .{100,300} \.\.\.$/);
+  expect(lines[11]).toContain("profiles.worker.vcpu");
+  expect(lines[12]).toContain("network.nameservers[10]: 990 more issues begin here");
 });
 
 test("a message does not repeat all of a long value", () => {
