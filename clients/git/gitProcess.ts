@@ -1,5 +1,5 @@
 /** Runs `git` without the user's configuration, hooks and credential helpers. */
-import { chmodSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isAbortError, runProgram } from "../../base/process";
 import type { Finished } from "../../base/process";
@@ -28,11 +28,10 @@ export class IsolatedGit {
     private readonly directory: string,
     account: GitAccount,
   ) {
-    writeFileSync(join(directory, "user"), account.user, { mode: 0o600 });
-    writeFileSync(join(directory, "password"), account.password, { mode: 0o600 });
-    const file = join(directory, "askpass");
-    writeFileSync(file, ASKPASS, { mode: 0o700 });
-    chmodSync(file, 0o700);
+    // With a prompt instead, Git would first send each request without the login.
+    const login = Buffer.from(`${account.user}:${account.password}`).toString("base64");
+    const config = `[http]\nextraHeader = "Authorization: Basic ${login}"\n`;
+    writeFileSync(join(directory, "config"), config, { mode: 0o600 });
   }
 
   /**
@@ -64,22 +63,13 @@ export class IsolatedGit {
       HOME: this.directory,
       LC_ALL: "C",
       GIT_CONFIG_NOSYSTEM: "1",
-      GIT_CONFIG_GLOBAL: "/dev/null",
+      GIT_CONFIG_GLOBAL: join(this.directory, "config"),
       GIT_TERMINAL_PROMPT: "0",
       GIT_NO_REPLACE_OBJECTS: "1",
-      GIT_ASKPASS: join(this.directory, "askpass"),
       NO_PROXY: "*",
     };
   }
 }
-
-/** Git calls this program with a question such as `Password for ...: `. */
-const ASKPASS = `#!/bin/sh
-case "$1" in
-Username*) exec cat "\${0%/*}/user" ;;
-*) exec cat "\${0%/*}/password" ;;
-esac
-`;
 
 function cannotRun(doing: string, error: unknown): ProviderError {
   return new ProviderError(

@@ -82,14 +82,20 @@ export class GitServer {
 
   /**
    * Creates the repository if it does not exist, and an organization as its owner. Throws if the
-   * organization belongs to somebody else. `isPublic` also opens a repository that exists.
+   * organization belongs to somebody else. `isPublic` also opens a repository that exists. `isSeen`:
+   * the caller has just read its branches.
    */
-  async ensureRepository(repository: GitRepoName, branch: string, isPublic = false): Promise<void> {
+  async ensureRepository(
+    repository: GitRepoName,
+    branch: string,
+    isPublic = false,
+    isSeen = false,
+  ): Promise<void> {
     const { owner, name } = repository;
     const isOwn = owner.toLowerCase() === this.account.user.toLowerCase();
     if (!isOwn) await this.ensureOrganization(owner);
     const made = `repos/${owner}/${name}`;
-    if ((await this.get(made)) === undefined) {
+    if (!isSeen && (await this.get(made)) === undefined) {
       const body = { name, private: true, auto_init: false, default_branch: branch };
       await this.make(isOwn ? "user/repos" : `orgs/${owner}/repos`, body, made);
     }

@@ -70,6 +70,7 @@ export class ClusterClient {
   /** The connections with that token, from the first attempt on. */
   private byToken: Opened | undefined;
   private tokenState: "unchecked" | "accepted" | "given up" = "unchecked";
+  private hasIdentity = false;
   private readonly closing = new AbortController();
   /** The calls that wait for a session, and would take that of the token. */
   private readonly waiting = new Set<(session: Opened) => void>();
@@ -106,9 +107,12 @@ export class ClusterClient {
     this.token ??= kubeconfigToken(kubeconfig, caFingerprint);
   }
 
-  /** Begins the one attempt with the kubeconfig's token. The first read does that at the latest. */
+  /**
+   * Begins the one attempt with the kubeconfig's token, unless the certificate is there already. The
+   * first read does that at the latest.
+   */
   tryToken(call: Limits): void {
-    if (this.token === undefined || this.byToken !== undefined) return;
+    if (this.token === undefined || this.byToken !== undefined || this.hasIdentity) return;
     const session = (this.byToken = this.connect(this.token, this.controllers()[0]?.[0]));
     const check = async ([first]: ApiConnection[]): Promise<void> => {
       if (first === undefined || !(await acceptsAdminToken(first, call))) return;
@@ -276,6 +280,7 @@ export class ClusterClient {
         throw error;
       },
     );
+    this.hasIdentity = true;
     const { ca, cert, key } = found.identity;
     return { ...found, ...this.connect({ ca, cert, key }, found.controllerName) };
   }

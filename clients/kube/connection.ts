@@ -26,6 +26,11 @@ export const API_CONNECT_SECONDS = 15;
 const REQUEST_SECONDS = 75;
 /** Enough for the reads that one look at the cluster sends at once. Others wait for one. */
 const SOCKETS = 32;
+/**
+ * How many connections are opened before a request needs them. A new one costs two round trips, and
+ * most steps send a few requests at once.
+ */
+const SPARE_SOCKETS = 4;
 /** A read that has begun to deliver goes on past its deadline, until it is silent for this long. */
 const SILENCE_SECONDS = 30;
 
@@ -84,6 +89,10 @@ export class ApiConnection {
   successes = 0;
   /** Whether the API's port has accepted the latest attempt to connect. */
   private isListening = false;
+  /** Open connections that no request has used yet. The API closes them after half a minute. */
+  private readonly spares = new Set<TLSSocket>();
+  private openingSpares = 0;
+  private isClosed = false;
 
   constructor(
     readonly endpoint: KubeApiEndpoint,
@@ -91,7 +100,7 @@ export class ApiConnection {
     private readonly connectSeconds = API_CONNECT_SECONDS,
   ) {
     this.agent = new Agent({ keepAlive: true, maxSockets: SOCKETS });
-    setAgentConnector(this.agent, () => this.secure());
+    setAgentConnector(this.agent, () => this.takeSocket());
     this.headers = "token" in login ? { authorization: `Bearer ${login.token}` } : {};
   }
 
@@ -107,6 +116,8 @@ export class ApiConnection {
         throw new SlowApiError("deadline", error.what, this.endpoint.name);
       }
       if (limits.signal.aborted || !isBroken(error)) throw error;
+      // After a restart of the controller, they are broken too.
+      this.dropIdleSockets();
       return this.send(limits, request);
     }
   }
@@ -133,7 +144,36 @@ export class ApiConnection {
   }
 
   close(): void {
+    this.isClosed = true;
+    this.dropIdleSockets();
     this.agent.destroy();
+  }
+
+  private dropIdleSockets(): void {
+    const used = Object.values(this.agent.freeSockets).flat();
+    for (const socket of [...used, ...this.spares]) socket?.destroy();
+    this.spares.clear();
+  }
+
+  /** A spare connection, or else a new one. Only an API that has accepted one gets spares. */
+  private async takeSocket(): Promise<TLSSocket> {
+    const [spare] = this.spares;
+    const socket = spare ?? (await this.secure());
+    this.spares.delete(socket);
+    while (!this.isClosed && this.spares.size + this.openingSpares < SPARE_SOCKETS) {
+      void this.addSpare();
+    }
+    return socket;
+  }
+
+  private async addSpare(): Promise<void> {
+    this.openingSpares += 1;
+    const socket = await this.secure().catch(() => undefined);
+    this.openingSpares -= 1;
+    if (socket === undefined) return;
+    const drop = (): void => void this.spares.delete(socket);
+    this.spares.add(socket.once("end", drop).once("close", drop));
+    if (this.isClosed) this.dropIdleSockets();
   }
 
   /**

@@ -37,7 +37,7 @@ import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
 import { forecastPrune, pruneEarly } from "./deletions";
 import { FluxDraft } from "./draft";
 import { verifyEncryptedFiles } from "./encryptedFiles";
-import { KUSTOMIZATION, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
+import { KUSTOMIZATION, PVC_KIND, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
 import { LiveCluster } from "./live";
 import { reviewOpenRenames } from "./renames/open";
 import { forecastRenames } from "./renames/renames";
@@ -92,6 +92,8 @@ export async function forecast(
     const warnings = running.size === 0 ? await refWarningsBeforeFlux(reading) : [];
     return { ...(await forecastWithoutCommit(reading, api, isPushed)), warnings };
   }
+  // Later steps need these two lists, which the cluster can send beside the dry runs.
+  void Promise.allSettled([live.list(PVC_KIND, "metadata"), listOwedData(live.objects)]);
   const draft = new FluxDraft(live, running, versions);
   if (api === undefined) draft.unread.push(NO_CLUSTER_YET_NOTE);
   // First the Kustomizations of the tree, then those outside it that remain after its deletions.

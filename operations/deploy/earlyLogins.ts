@@ -5,7 +5,7 @@
 import { tryGit } from "../../base/git";
 import { silentLog } from "../../base/log";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
-import { contactGuest } from "../../observation/guests";
+import { beginClusterReads } from "../../observation/earlyReads";
 import { hostsToSkipBySite } from "../plan/offHosts";
 import { selectResources } from "../pulumi/resources";
 import { bindRecordedCluster } from "../stack/cluster";
@@ -15,17 +15,12 @@ import { withHostsLeftOut } from "../status/observe";
 import type { StackFlags } from "../terminal/target";
 
 export async function beginLoginsForPush(flags: StackFlags, state: StackState): Promise<void> {
-  const { cluster } = state.config;
-  if (cluster === undefined || !(await hasNewCommit(state))) return;
+  if (state.config.cluster === undefined || !(await hasNewCommit(state))) return;
   const { config, prefix: urn } = withHostsLeftOut(state, hostsToSkipBySite(flags));
   beginLogins(config, (pool, signal) => {
     bindRecordedCluster(pool, state);
     const deadline = Date.now() + ANSWER_SECONDS * 1000;
-    const context = { urn, pool, signal, deadline, log: silentLog, status: () => undefined };
-    const guests = Object.entries(cluster.members).map(([name, { host, address }]) =>
-      contactGuest(context, { name, host, address }),
-    );
-    return [pool.cluster().observe(context), ...guests];
+    beginClusterReads({ urn, pool, signal, deadline, log: silentLog, status: () => undefined });
   });
 }
 

@@ -4,7 +4,9 @@ import { parseUrn } from "../../base/urn";
 import { keepDeletedClaimRemedy } from "../../clients/kube/deletedClaims";
 import { ownCommand } from "../../contract/commands";
 import { describeClaimLoss } from "../../contract/deletedClaims";
+import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
+import { beginClusterReads } from "../../observation/earlyReads";
 import type { Context } from "../../provider/lifecycle/resource";
 import { takeBaseline } from "../ending/baseline";
 import type { Baseline } from "../ending/baseline";
@@ -12,6 +14,7 @@ import { endCommand } from "../ending/ending";
 import type { Ending } from "../ending/ending";
 import { watchState } from "../pulumi/stacks";
 import { printForeignCordons, bindRecordedCluster } from "../stack/cluster";
+import { withLoginsOf } from "../stack/sharedLogins";
 import type { StackHosts } from "../stack/stackHosts";
 import { withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
@@ -45,6 +48,9 @@ export async function restartCommand(
     const context = contextOf(state.prefix);
     const { clusterLock, config } = stackHosts.pool;
     const hasMembers = names.some((name) => config.cluster?.members[name] !== undefined);
+    // The last look uses these logins too. A worker's would end with its restart.
+    const workers = names.filter((name) => !isController(config.cluster?.members[name]?.role));
+    if (hasMembers) beginClusterReads(context, workers);
     // Names another run before the plan fails on its half-done work.
     if (hasMembers) await clusterLock.requireFree(context, command).catch(asBlocked);
     else refuseDuringUp(flags.stack, state);
@@ -72,8 +78,10 @@ export async function restartCommand(
       await carryOut(terminal, (urn) => ({ ...contextOf(urn), signal }), plan);
       return baseline;
     });
-    if (hasMembers) await printForeignCordons(terminal, context, names);
-    return endCommand(site, describeEnding(plan, before));
+    if (hasMembers) {
+      await Promise.all([printForeignCordons(terminal, context, names), clusterLock.release()]);
+    }
+    return withLoginsOf(stackHosts.pool, () => endCommand(site, describeEnding(plan, before)));
   });
 }
 

@@ -17,9 +17,9 @@ interface SharedLogins {
 const ofCommand = new AsyncLocalStorage<SharedLogins>();
 
 /** Runs a command, and then closes the connections that no phase has taken over. */
-export async function withSharedLogins<T>(command: () => Promise<T>): Promise<T> {
+export async function withSharedLogins<T>(command: () => Promise<T>, kept?: HostPool): Promise<T> {
   const end = new AbortController();
-  const logins: SharedLogins = { isKeeping: false, ended: end.signal };
+  const logins: SharedLogins = { isKeeping: false, kept, ended: end.signal };
   try {
     return await ofCommand.run(logins, command);
   } finally {
@@ -29,17 +29,17 @@ export async function withSharedLogins<T>(command: () => Promise<T>): Promise<T>
 }
 
 /**
- * Begins logins for the next phase, unless the command shares none. Their errors are dropped,
- * because that phase reports a machine that does not answer.
+ * Begins logins for the next phase, unless the command shares none. That phase reports a machine
+ * that does not answer.
  */
 export function beginLogins(
   config: ProviderConfig,
-  logIn: (pool: HostPool, signal: AbortSignal) => Promise<unknown>[],
+  logIn: (pool: HostPool, signal: AbortSignal) => void,
 ): void {
   const logins = ofCommand.getStore();
   if (logins === undefined || logins.ended.aborted) return;
   logins.kept ??= new HostPool(config);
-  void Promise.allSettled(logIn(logins.kept, logins.ended));
+  logIn(logins.kept, logins.ended);
 }
 
 /** Runs a phase that leaves its connections to the next one. No machine may restart in between. */
@@ -52,6 +52,12 @@ export async function keepLoginsOf<T>(phase: () => Promise<T>): Promise<T> {
   } finally {
     logins.isKeeping = false;
   }
+}
+
+/** Runs the end of a command that has made its changes over this pool, and now only reads. */
+export function withLoginsOf<T>(pool: HostPool, ending: () => Promise<T>): Promise<T> {
+  pool.isChanging = false;
+  return withSharedLogins(ending, pool);
 }
 
 /** The connections that the previous phase has left, without what it has read. Or new ones. */

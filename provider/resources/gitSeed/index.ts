@@ -15,6 +15,7 @@ import { UNKNOWN_VALUE } from "../../../base/wire";
 import { findLossByFluxPrune } from "../flux/loss";
 import { beginRenames, completeRenames, settledRenames } from "../flux/renames";
 import { requestFluxFetch, readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
+import type { SyncObjects } from "../flux/sync";
 import {
   LOOK_SECONDS,
   gitServerLacksObjects,
@@ -103,11 +104,11 @@ async function compare(
   commits: ScratchRepo,
   to: ServerBranch,
   head: string,
+  { sync, suspension }: SeenFlux,
 ): Promise<Compared> {
   const relation = head === "" ? "behind" : await commits.relation(context, to, head);
   if (relation === "diverged") throw diverged(wanted, head);
   const followed = { head: relation === "ahead" ? head : wanted.commit, isNew: head === "" };
-  const { sync, suspension } = await lookAtFlux(context, wanted);
   const loss = await findLossByFluxPrune(context, wanted, commits, followed, sync);
   const onServer = {
     head: relation === "behind" ? head : wanted.commit,
@@ -116,7 +117,12 @@ async function compare(
   return { head, relation, onServer, loss, suspension };
 }
 
-async function lookAtFlux(context: Context, wanted: Inputs) {
+interface SeenFlux {
+  sync: SyncObjects;
+  suspension: ProviderError | undefined;
+}
+
+async function lookAtFlux(context: Context, wanted: Inputs): Promise<SeenFlux> {
   const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
   const names = { ...SYNC, ...wanted.sync };
   const sync = await withFluxApiErrors(context, () => readFluxSync(api, names));
@@ -166,10 +172,10 @@ async function explain(
   }
   const { left, found } = await withNewOrOldPassword(wanted, before, (known) =>
     withGitServer(context, known, LOOK_SECONDS, async (to) => {
-      const head = observed && (await branchHead(to));
+      const seen = observed && (await Promise.all([branchHead(to), lookAtFlux(context, wanted)]));
       return ScratchRepo.with(context, known, to.server.account, async (commits) => ({
         left: await commits.leftOut(context, wanted.submodules !== undefined),
-        found: head === undefined ? head : await compare(context, wanted, commits, to, head),
+        found: seen && (await compare(context, wanted, commits, to, ...seen)),
       }));
     }),
   );
@@ -268,12 +274,15 @@ async function converge(
   if (before !== undefined && before.password !== password) {
     await changeGitPassword(context, wanted, before);
   }
-  const state = await withAwaitedGitServer(context, wanted, async (to) => {
-    await to.server.ensureRepository(to.repository, branch, wanted.isPublic);
+  const state = await withAwaitedGitServer(context, wanted, async (to, heads) => {
     const limits = within(context, context.workSeconds);
-    const head = await branchHead(to);
+    const [flux] = await Promise.all([
+      lookAtFlux(limits, wanted),
+      to.server.ensureRepository(to.repository, branch, wanted.isPublic, heads !== undefined),
+    ]);
+    const head = heads === undefined ? await branchHead(to) : (heads.get(branch) ?? "");
     await ScratchRepo.with(limits, wanted, to.server.account, async (commits) => {
-      const compared = await compare(limits, wanted, commits, to, head);
+      const compared = await compare(limits, wanted, commits, to, head, flux);
       const { relation, onServer, loss, suspension } = compared;
       if (suspension !== undefined && isHandedOver(wanted, recorded)) throw suspension;
       if (loss !== undefined) throw loss;

@@ -61,19 +61,19 @@ export async function withNewOrOldPassword<T>(
 
 /**
  * Waits for the server, and then runs the work with it. A new cluster has no konnectivity agent and
- * no ready pod for a while.
+ * no ready pod for a while. `heads`: the server's first answer, undefined without the repository.
  */
 export function withAwaitedGitServer<T>(
   context: Context,
   wanted: Inputs,
-  work: (to: ServerBranch) => Promise<T>,
+  work: (to: ServerBranch, heads: Map<string, string> | undefined) => Promise<T>,
 ): Promise<T> {
   const limit = new PodWaitLimit(context, context.pool.cluster(), context.workSeconds);
   return withGitServer(context, wanted, context.workSeconds + MAX_PULL_SECONDS, async (to) => {
     const name = to.server.title;
     const doing = `waiting for the Git server ${name}`;
-    await retryUntilReachable(context, { name, doing, limit }, () => branchHead(to));
-    return work(to);
+    const readHeads = () => to.server.heads(to.repository);
+    return work(to, await retryUntilReachable(context, { name, doing, limit }, readHeads));
   });
 }
 

@@ -149,8 +149,7 @@ async function changeNow(
     changeVm(context, node, found, async () => {
       // Another change may have failed during the drain or a wait.
       rollout.queueOf(node.role).refuseAfterFailure(node.name);
-      await context.pool.clusterLock.confirm();
-      await requireAllowed?.();
+      await Promise.all([context.pool.clusterLock.confirm(), requireAllowed?.()]);
     });
   if (!(await answers(context, cluster)) && (await mayBringApiBack(context, node))) {
     await change();
