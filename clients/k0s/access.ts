@@ -107,10 +107,7 @@ export class ClusterClient {
     this.token ??= kubeconfigToken(kubeconfig, caFingerprint);
   }
 
-  /**
-   * Begins the one attempt with the kubeconfig's token, unless the certificate is there already. The
-   * first read does that at the latest.
-   */
+  /** Begins the one attempt with the kubeconfig's token, unless the certificate has been read. */
   tryToken(call: Limits): void {
     if (this.token === undefined || this.byToken !== undefined || this.hasIdentity) return;
     const session = (this.byToken = this.connect(this.token, this.controllers()[0]?.[0]));

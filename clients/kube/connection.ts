@@ -30,7 +30,7 @@ const SOCKETS = 32;
  * How many connections are opened before a request needs them. A new one costs two round trips, and
  * most steps send a few requests at once.
  */
-const SPARE_SOCKETS = 4;
+const SPARE_SOCKETS = 8;
 /** A read that has begun to deliver goes on past its deadline, until it is silent for this long. */
 const SILENCE_SECONDS = 30;
 

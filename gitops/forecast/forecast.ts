@@ -37,7 +37,14 @@ import { warnOfBrokenRefs, refWarningsBeforeFlux } from "./deadEnds";
 import { forecastPrune, pruneEarly } from "./deletions";
 import { FluxDraft } from "./draft";
 import { verifyEncryptedFiles } from "./encryptedFiles";
-import { KUSTOMIZATION, PVC_KIND, idOf, isForOtherCluster, isSuspended, ownerOf } from "./inventory";
+import {
+  KUSTOMIZATION,
+  PVC_KIND,
+  idOf,
+  isForOtherCluster,
+  isSuspended,
+  ownerOf,
+} from "./inventory";
 import { LiveCluster } from "./live";
 import { reviewOpenRenames } from "./renames/open";
 import { forecastRenames } from "./renames/renames";

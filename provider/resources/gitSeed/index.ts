@@ -35,6 +35,12 @@ import type { Inputs, State } from "../../../contract/resources/gitSeed";
 const SYNC = { namespace: FLUX_NAMESPACE, gitRepository: FLUX_SYNC, kustomization: FLUX_SYNC };
 
 /**
+ * The head that an observation has read from the server. A plan or an update gets that observation,
+ * and need not ask again whether the server answers. It is no output, because people move it.
+ */
+const observedHeads = new WeakMap<State, string>();
+
+/**
  * Reads the branch. If somebody has moved it, this also compares the commits. `seeded` is always
  * the recorded value, so that a plan does not depend on who has pushed the commit.
  */
@@ -60,8 +66,14 @@ async function stateOf(
   const isReverted =
     head !== seeded && (await hasRevertedCommit(wanted.directory, head, wanted.content));
   if (!isContained || isReverted) return { status: "differs", seeded };
-  return { status: (await isGitSeedComplete(server, wanted)) ? "seeded" : "incomplete", seeded };
+  const isComplete = await isGitSeedComplete(server, wanted);
+  const state: State = { status: isComplete ? "seeded" : "incomplete", seeded };
+  observedHeads.set(state, head);
+  return state;
 }
+
+const hasAnswered = (observed: State | undefined): boolean =>
+  observed !== undefined && observedHeads.has(observed);
 
 async function observe(
   context: Context,
@@ -172,7 +184,12 @@ async function explain(
   }
   const { left, found } = await withNewOrOldPassword(wanted, before, (known) =>
     withGitServer(context, known, LOOK_SECONDS, async (to) => {
-      const seen = observed && (await Promise.all([branchHead(to), lookAtFlux(context, wanted)]));
+      const seen =
+        observed &&
+        (await Promise.all([
+          observedHeads.get(observed) ?? branchHead(to),
+          lookAtFlux(context, wanted),
+        ]));
       return ScratchRepo.with(context, known, to.server.account, async (commits) => ({
         left: await commits.leftOut(context, wanted.submodules !== undefined),
         found: seen && (await compare(context, wanted, commits, to, ...seen)),
@@ -262,11 +279,16 @@ function aheadOf({ repository, branch, commit }: Inputs, head: string): string {
 async function converge(
   context: Context,
   wanted: Inputs,
+  observed: State | undefined,
   recorded: State | undefined,
   before: Inputs | undefined,
 ): Promise<State> {
   const { commit, content, node, branch, password } = wanted;
-  if (recorded !== undefined && (await isGitServerDown(context, wanted))) {
+  if (
+    recorded !== undefined &&
+    !hasAnswered(observed) &&
+    (await isGitServerDown(context, wanted))
+  ) {
     context.log.warning(context.urn, explainSkippedPush(context, wanted));
     const isSame = before?.content === content && before.node === node;
     return isSame ? recorded : { ...recorded, status: "behind" };
@@ -338,7 +360,7 @@ export const gitSeedResource: ResourceDefinition<Inputs, State> = {
   }),
 
   explain: async (context, { inputs: wanted, observed, before }) =>
-    observed !== undefined && (await isGitServerDown(context, wanted))
+    observed !== undefined && !hasAnswered(observed) && (await isGitServerDown(context, wanted))
       ? explainSkippedPush(context, wanted)
       : explain(context, wanted, observed, before),
 
@@ -346,8 +368,7 @@ export const gitSeedResource: ResourceDefinition<Inputs, State> = {
 
   observe,
 
-  converge: (context, wanted, _observed, recorded, before) =>
-    converge(context, wanted, recorded, before),
+  converge,
 
   remove: () => Promise.resolve(),
 };
