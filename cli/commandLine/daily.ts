@@ -1,4 +1,5 @@
 /** The commands of every day. */
+import { setImmediate } from "node:timers/promises";
 import type { Command } from "commander";
 import type { CliContext } from "./invocation";
 import { parseWatchInterval, parsePositiveInt } from "./values";
@@ -12,8 +13,11 @@ export function addDailyCommands(program: Command, invocation: CliContext): void
     .option("-y, --yes", "do not ask")
     .option("--take-over", "manage existing VMs and cluster objects that are not in the state")
     .action(async (options: string[], flags: { yes?: boolean; takeOver?: boolean }) => {
-      const { upCommand } = await import("../../operations/deploy/up.js");
-      const { target, args } = await sharedWith(options);
+      // The code loads while Pulumi names the stack.
+      const [{ target, args }, { upCommand }] = await Promise.all([
+        sharedWith(options),
+        setImmediate().then(() => import("../../operations/deploy/up.js")),
+      ]);
       end(await upCommand(terminal, { yes: false, ...flags, ...target }, args));
     });
 
