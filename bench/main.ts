@@ -26,7 +26,7 @@ import { Ours } from "./ours";
 import { measureRestore, restoreTable } from "./restore";
 import { Stack } from "./stack";
 import { measureStarts } from "./starts";
-import { measureTraffic, trafficTable } from "./traffic/measure";
+import { measureTraffic, measureTrips, trafficTable } from "./traffic/measure";
 import { measureTree, treeTable } from "./tree";
 
 async function main(): Promise<void> {
@@ -50,6 +50,8 @@ async function figures(options: Options): Promise<string> {
       return print(await measureCommands(options), commandsTable);
     case "traffic":
       return print(await measureTraffic(options), trafficTable);
+    case "trips":
+      return print(await measureTrips(options), trafficTable);
     case "backups":
       return print(await measureBackups(options), backupsTable);
     case "pause":

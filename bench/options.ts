@@ -7,6 +7,7 @@ const NAMES = [
   "noop",
   "commands",
   "traffic",
+  "trips",
   "starts",
   "evaluation",
   "cluster",
@@ -41,6 +42,7 @@ export const USAGE =
   "                commands: pulumi-microvm up, compared with Pulumi, after npm run lab;\n" +
   "                traffic: requests, bytes, logins and round trips of each command, after\n" +
   "                npm run lab. It leaves a large cluster (--sizes 300 namespaces);\n" +
+  "                trips: only the round trips of a push and of a restart, as medians;\n" +
   "                cluster: an up of 3+2 from nothing, and passes over nodes (--sizes 100);\n" +
   "                bootstrap: an up of 1+2 from nothing until Flux runs it, and passes over it;\n" +
   "                copies: copy up of 1+1, compared with a plain up;\n" +
@@ -76,6 +78,7 @@ const SUBJECTS: Readonly<Record<Subject, SubjectOptions>> = {
   noop: { defaultSizes: "3,30,100", mostVms: 2 * MOST_VMS_PER_HOST },
   commands: { defaultSizes: "3", mostVms: 3 },
   traffic: { defaultSizes: "300", mostVms: 1000 },
+  trips: { defaultSizes: "3", mostVms: 3 },
   starts: { defaultSizes: "20", mostVms: MOST_VMS_PER_HOST },
   evaluation: { defaultSizes: "30", mostVms: 200 },
   cluster: { defaultSizes: "100", mostVms: MOST_NODES },
@@ -133,7 +136,7 @@ function subject(text: string): Subject {
   if (known !== undefined) return known;
   const names =
     "noop, starts, evaluation, cluster, bootstrap, copies, move, images, backups, commands, " +
-    "pause, restore, traffic, help, tree or forecast";
+    "pause, restore, traffic, trips, help, tree or forecast";
   throw new Error(`--only: ${JSON.stringify(text)} is not ${names}\n${USAGE}`);
 }
 

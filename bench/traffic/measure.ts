@@ -24,11 +24,12 @@ interface Command {
 
 const STATUS: Command = { name: "status", words: ["status"] };
 const RESTART: Command = { name: "restart kw2", words: ["restart", "kw2", "--yes"] };
+const PUSH: Command = { name: "up, one manifest", words: ["up", "--yes"], prepare: commitNewValue };
 const COMMANDS: Command[] = [
   { name: "ssh kw1 true", words: ["ssh", "kw1", "true"] },
   STATUS,
   { name: "up, no change", words: ["up", "--yes"] },
-  { name: "up, one manifest", words: ["up", "--yes"], prepare: commitNewValue },
+  PUSH,
   RESTART,
 ];
 /** It comes last, because the app stays broken in the cluster. */
@@ -53,26 +54,62 @@ interface Traffic {
   roundTrips?: number;
 }
 
+/** Measures the commands, and names the kind of lab in the result. */
+type Measure = (lab: string, commands: readonly Command[]) => Promise<Traffic[]>;
+
 export async function measureTraffic({ sizes: [namespaces = 1] }: Options): Promise<Traffic[]> {
   await requireSmallLab();
-  const up = inOperator(["pulumi-microvm", "up", "--yes"]);
-  await step("up, unmeasured", () => run(up, inLab()));
-  const directory = mkdtempSync(join(tmpdir(), "microvm-bench-"));
-  try {
-    const measure = (lab: string, commands = COMMANDS) => measureEach(directory, lab, commands);
-    const small = await measure("small");
-    const far = await withSlowLink(0, () => measure(`small, ${ROUND_TRIP_MS} ms`));
+  return withRecorder(async (measure, directory) => {
+    const small = await measureNearAndFar(measure, "small", COMMANDS);
     await step("filling the cluster", () => fillCluster(directory, namespaces));
-    const large = await measure("large");
+    const large = await measure("large", COMMANDS);
     const lossy = await withSlowLink(LOSS_PERCENT, () =>
       measure(`large, ${ROUND_TRIP_MS} ms, ${LOSS_PERCENT} % loss`, [STATUS, RESTART]),
     );
     const broken = await measure("large", [BROKEN_APP]).finally(revertLastCommit);
-    const withRoundTrips = far.map((one, index) => {
-      const extraMs = (one.seconds - (small[index]?.seconds ?? 0)) * 1000;
-      return { ...one, roundTrips: Math.round(extraMs / ROUND_TRIP_MS) };
+    return [...small, ...large, ...broken, ...lossy];
+  });
+}
+
+/** For each command, the round with the median of its round trips. The lab can have any size. */
+export function measureTrips({ rounds }: Options): Promise<Traffic[]> {
+  const commands = [PUSH, RESTART];
+  return withRecorder(async (measure) => {
+    const all: Traffic[] = [];
+    for (let round = 1; round <= rounds; round++) {
+      all.push(...(await measureNearAndFar(measure, `round ${round}`, commands)));
+    }
+    return commands.flatMap(({ name }) => {
+      const far = all.filter((one) => one.command === name && one.roundTrips !== undefined);
+      far.sort((a, b) => (a.roundTrips ?? 0) - (b.roundTrips ?? 0));
+      return far[Math.floor(far.length / 2)] ?? [];
     });
-    return [...small, ...withRoundTrips, ...large, ...broken, ...lossy];
+  });
+}
+
+async function measureNearAndFar(
+  measure: Measure,
+  lab: string,
+  commands: readonly Command[],
+): Promise<Traffic[]> {
+  const near = await measure(lab, commands);
+  const far = await withSlowLink(0, () => measure(`${lab}, ${ROUND_TRIP_MS} ms`, commands));
+  const withRoundTrips = far.map((one, index) => {
+    const extraMs = (one.seconds - (near[index]?.seconds ?? 0)) * 1000;
+    return { ...one, roundTrips: Math.round(extraMs / ROUND_TRIP_MS) };
+  });
+  return [...near, ...withRoundTrips];
+}
+
+async function withRecorder<T>(
+  work: (measure: Measure, directory: string) => Promise<T>,
+): Promise<T> {
+  if (!existsSync(addOnsBegun)) throw new Error("the lab's site is not up: run npm run lab");
+  const up = inOperator(["pulumi-microvm", "up", "--yes"]);
+  await step("up, unmeasured", () => run(up, inLab()));
+  const directory = mkdtempSync(join(tmpdir(), "microvm-bench-"));
+  try {
+    return await work((lab, commands) => measureEach(directory, lab, commands), directory);
   } finally {
     rmSync(directory, { recursive: true });
   }
@@ -85,7 +122,7 @@ const inLab = (env: NodeJS.ProcessEnv = {}) => ({
 });
 
 async function requireSmallLab(): Promise<void> {
-  if (!existsSync(addOnsBegun)) throw new Error("the lab's site is not up: run npm run lab");
+  if (!existsSync(addOnsBegun)) return;
   const look = inOperator(["kubectl", "get", "namespace", largeNamespace(0)]);
   if ((await attempt(look, inLab())).code !== 0) return;
   throw new Error("the lab's cluster is large already: run npm run lab -- down, and npm run lab");
