@@ -172,7 +172,7 @@ export class ApiConnection {
     this.openingSpares -= 1;
     if (socket === undefined) return;
     const drop = (): void => void this.spares.delete(socket);
-    this.spares.add(socket.once("end", drop).once("close", drop));
+    this.spares.add(socket.on("error", drop).once("end", drop).once("close", drop));
     if (this.isClosed) this.dropIdleSockets();
   }
 

@@ -9,19 +9,26 @@ import { MachineClient } from "../../../clients/host/host";
 import { ClusterClient } from "../../../clients/k0s/access";
 import { beginLoginsForPush } from "../../../operations/deploy/earlyLogins";
 import { resourceToken } from "../../../operations/pulumi/resources";
-import { keepLoginsOf, withSharedLogins } from "../../../operations/stack/sharedLogins";
+import {
+  keepLoginsOf,
+  withLoginsOf,
+  withSharedLogins,
+} from "../../../operations/stack/sharedLogins";
 import { withOpenHosts } from "../../../operations/stack/stackHosts";
 import { HostPool } from "../../../provider/lifecycle/pool";
 
 const HOST_KEY = `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${"A".repeat(43)}`;
 
-/** Opens the site as the baseline and the ending do, and returns its connections. */
-function phase(address = "198.18.0.11"): Promise<HostPool> {
+function stackAt(address: string) {
   const config = localConfigSchema.parse({
     hosts: { hv1: { address, user: "root", hostKey: HOST_KEY } },
   });
-  const stack = { config, resources: [], prefix: "urn:pulumi:production::site::" };
-  return withOpenHosts(stack, new AbortController().signal, ({ pool }) => {
+  return { config, resources: [], prefix: "urn:pulumi:production::site::" };
+}
+
+/** Opens the site as the baseline and the ending do, and returns its connections. */
+function phase(address = "198.18.0.11"): Promise<HostPool> {
+  return withOpenHosts(stackAt(address), new AbortController().signal, ({ pool }) => {
     pool.guest("hv1", { name: "kc1", address: "198.18.0.21" });
     return Promise.resolve(pool);
   });
@@ -40,6 +47,16 @@ test("the next phase takes the connections over, and probes each machine again",
   });
   expect(forget).toHaveBeenCalledTimes(2);
   expect(close).toHaveBeenCalledTimes(1);
+});
+
+test("the end of a command reads anew over the connections of its change", async () => {
+  await withOpenHosts(stackAt("198.18.0.11"), new AbortController().signal, async ({ pool }) => {
+    pool.isChanging = true;
+    const forget = jest.spyOn(pool, "forgetReads");
+    expect(await withLoginsOf(pool, phase)).toBe(pool);
+    expect(forget).toHaveBeenCalledTimes(1);
+    expect(pool.isChanging).toBe(false);
+  });
 });
 
 test("it logs in again if the first one has kept nothing, or the hosts differ", async () => {
@@ -104,7 +121,7 @@ describe("beside the preview", () => {
   }
 
   test("a new commit begins the logins, and later phases report their failure", async () => {
-    expect(await listEarlyLogins("0".repeat(40))).toEqual(["hv1"]);
+    expect(await listEarlyLogins("0".repeat(40))).toEqual(["hv1", "kc1"]);
     expect(close).toHaveBeenCalledTimes(2);
   });
 

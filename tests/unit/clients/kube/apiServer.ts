@@ -8,6 +8,7 @@ import type { Server } from "node:https";
 import { connect } from "node:net";
 import { resolve } from "node:path";
 import { Readable } from "node:stream";
+import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import { gzipSync } from "node:zlib";
 import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
@@ -66,6 +67,7 @@ export async function startApiServer(
     requestCert: true,
     rejectUnauthorized: token === undefined,
   });
+  const sockets = new Set<Duplex>();
   const api: ApiServer = {
     address,
     port: 0,
@@ -77,10 +79,13 @@ export async function startApiServer(
     stop: () =>
       new Promise((done) => {
         server.close(() => done());
-        server.closeAllConnections();
+        for (const socket of sockets) socket.destroy();
       }),
   };
-  server.on("connection", () => (api.connections += 1));
+  server.on("connection", (socket: Duplex) => {
+    api.connections += 1;
+    sockets.add(socket);
+  });
   server.on("request", (incoming, response) => {
     if (api.broken > 0) {
       api.broken -= 1;

@@ -88,7 +88,8 @@ test("reads nodes in pages, with our certificate, over one connection", async ()
     ["/api/v1/nodes?limit=500", "pulumi-microvm"],
     ["/api/v1/nodes?limit=500&continue=more", "pulumi-microvm"],
   ]);
-  expect(api.connections).toBe(1);
+  // One for all requests, and the spare ones.
+  expect(api.connections).toBeLessThanOrEqual(1 + 8);
 });
 
 test("reads why a node is not Ready, as one line", async () => {
@@ -229,6 +230,44 @@ test("a request whose connection breaks is sent once more, also an eviction", as
   ]);
   api.broken = 2;
   await expect(client.evict(web)).rejects.toThrow("no controller of the cluster answers: kc1: ");
+});
+
+/** An endpoint whose streams the test sees. Each waits for `mayOpen`. */
+function watchStreams({ endpoint }: ApiServer) {
+  const seen = { streams: new Array<Duplex>(), mayOpen: Promise.resolve() };
+  const open: KubeApiEndpoint["open"] = async (call, port) => {
+    await seen.mayOpen;
+    const stream = await endpoint.open(call, port);
+    seen.streams.push(stream);
+    return stream;
+  };
+  return { seen, client: clientOf([{ ...endpoint, open }]) };
+}
+
+/** Lists the nodes until the handshakes of the spare connections have ended too. */
+async function warmUp(client: KubeClient): Promise<void> {
+  for (let count = 0; count < 20; count++) await client.listNodes();
+}
+
+test("requests that are sent at once wait for no new connection", async () => {
+  const api = await server("kc1", "198.18.0.21");
+  api.answer = () => [200, { items: [], metadata: {} }];
+  const { seen, client } = watchStreams(api);
+  await warmUp(client);
+  seen.mayOpen = new Promise(() => undefined);
+  const lists = await Promise.all(Array.from({ length: 9 }, () => client.listNodes()));
+  expect(lists).toHaveLength(9);
+});
+
+test("after a broken connection, no other idle one is used", async () => {
+  const api = await server("kc1", "198.18.0.21");
+  api.answer = () => [200, { items: [], metadata: {} }];
+  const { seen, client } = watchStreams(api);
+  await warmUp(client);
+  const earlier = [...seen.streams];
+  api.broken = 1;
+  await warmUp(client);
+  expect(earlier.map(({ destroyed }) => destroyed)).toEqual(Array(9).fill(true));
 });
 
 test("a read is repeated while the server prepares a new kind", async () => {

@@ -37,6 +37,7 @@ export async function startKubelet(dial: () => Socket): Promise<Kubelet> {
   const address = server.address();
   const port = typeof address === "object" && address !== null ? address.port : 0;
   const open = new Set<Duplex>();
+  server.on("connection", (socket: Duplex) => open.add(socket));
   const kubelet: Kubelet = {
     endpoint: {
       name: "kc1",
@@ -50,7 +51,6 @@ export async function startKubelet(dial: () => Socket): Promise<Kubelet> {
       new Promise((done) => {
         for (const socket of open) socket.destroy();
         server.close(() => done());
-        server.closeAllConnections();
       }),
   };
   server.on("upgrade", (request, socket: Duplex) => {

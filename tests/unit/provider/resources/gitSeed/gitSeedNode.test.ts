@@ -46,6 +46,18 @@ test.each(DOWN)("without a new commit, a %s node changes nothing", async (_, dow
   expect(said.join("\n")).toMatch(WARNING);
 });
 
+test("a server that answers costs a plan one port-forward, and no look at its node", async () => {
+  const { before } = await seeded();
+  bench.user.commit("two");
+  const { forwards, requests } = bench.cluster;
+  forwards.length = 0;
+  requests.length = 0;
+  await bound.update(context(), before, bench.user.inputs(NODE), true);
+  expect(said.join("\n")).toContain("up will push");
+  expect(forwards).toHaveLength(1);
+  expect(requests).not.toContain("GET /api/v1/nodes/worker-1");
+});
+
 test.each(DOWN)("a commit is pushed when the %s node is back", async (_, down) => {
   const { commit, before } = await seeded();
   const next = bench.user.commit("two");
