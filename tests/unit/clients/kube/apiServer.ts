@@ -75,7 +75,7 @@ export async function startApiServer(
     connections: 0,
     broken: 0,
     answer: () => [404, { message: "not found", reason: "NotFound" }],
-    endpoint: { name, address, open: () => Promise.resolve(connect(portOf(server), "127.0.0.1")) },
+    endpoint: { name, address, open: () => Promise.resolve(openStream(server)) },
     stop: () =>
       new Promise((done) => {
         server.close(() => done());
@@ -125,6 +125,10 @@ export async function startApiServer(
   api.port = portOf(server);
   return api;
 }
+
+/** Like a tunnel, it does not throw if it is reset while nobody listens. */
+const openStream = (server: Server): Duplex =>
+  connect(portOf(server), "127.0.0.1").on("error", () => undefined);
 
 function portOf(server: Server): number {
   const address = server.address();

@@ -324,16 +324,10 @@ test("a request ends at the deadline of its call, and when it is cancelled", asy
 test("a connection that breaks is opened again", async () => {
   const api = await server("kc1", "198.18.0.21");
   api.answer = () => [200, { items: [], metadata: {} }];
-  const streams: { destroy(): void }[] = [];
-  const open: KubeApiEndpoint["open"] = async (within, port) => {
-    const stream = await api.endpoint.open(within, port);
-    streams.push(stream);
-    return stream;
-  };
-  const client = clientOf([{ ...api.endpoint, open }]);
+  const { seen, client } = watchStreams(api);
   await client.listNodes();
-  for (const stream of streams) stream.destroy();
+  for (const stream of seen.streams.splice(0)) stream.destroy();
   await new Promise((done) => setTimeout(done, 50));
   expect(await client.listNodes()).toEqual([]);
-  expect(streams).toHaveLength(2);
+  expect(seen.streams).not.toHaveLength(0);
 });

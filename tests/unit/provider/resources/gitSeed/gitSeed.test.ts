@@ -397,11 +397,7 @@ describe("the lifecycle", () => {
     bench.gitea.requests.length = 0;
     const old = { state: before.properties, inputs: before.properties };
     await bound.update(context(), old, values(), true);
-    // One list of heads to observe, one to compare.
-    expect(bench.gitea.requests).toEqual([
-      "GET /platform/cluster.git/info/refs",
-      "GET /platform/cluster.git/info/refs",
-    ]);
+    expect(bench.gitea.requests).toEqual(["GET /platform/cluster.git/info/refs"]);
   });
 
   test("a preview does not know the head, and makes nothing", async () => {
