@@ -46,6 +46,7 @@ import { clusterJson, providerHostsJson } from "./providerInputs";
 import { digestOfSite } from "./project/project";
 import { awaitRegistrations, dependencyOrFail } from "./sdk/registration";
 import { Provider } from "./resources";
+import { judgeRunAtEnd } from "./runJudge";
 import { didYouMean } from "../site/parse/issues";
 import type { FluxComponent } from "./gitops/flux";
 import { claimSiteNames, requireValidSiteArgs } from "./siteChecks";
@@ -113,7 +114,11 @@ export class Site extends pulumi.ComponentResource {
     const dependsOn = unlessRefused(guard.locally).then(() => []);
     const microvm = given ?? new Provider(name, providerArgs(args), { parent: this, dependsOn });
     const checkout = unlessRefused(guard.fully(microvm));
-    const checked = Promise.all([checkout, unlessRefused(claimSiteNames(this, name, args.model))]);
+    const checked = Promise.all([
+      checkout,
+      unlessRefused(claimSiteNames(this, name, args.model)),
+      unlessRefused(judgeRunAtEnd(this, microvm, args.model)),
+    ]);
     const options = { parent: this, providers: { microvm }, dependsOn: checked.then(() => []) };
 
     const joined = new Deferred<pulumi.Resource[]>();

@@ -200,7 +200,7 @@ function delayOf(part: Part, view: FluxView, equal: ReadonlySet<string>): Verdic
   return { state: "pending", what: `has not applied ${goal} yet${cause}`, remedy };
 }
 
-const dependenciesOf = ({ kind, metadata, spec }: Part): string[] =>
+export const dependenciesOf = ({ kind, metadata, spec }: Part): string[] =>
   spec.dependsOn.map((one) =>
     printable(`${kind} ${one.namespace || metadata.namespace}/${one.name}`),
   );

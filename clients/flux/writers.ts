@@ -32,6 +32,10 @@ export function fluxWriterIn(labels: KubeLabels): string | undefined {
   return undefined;
 }
 
+/** The object of Flux that applies an object: `Kustomization flux-system/apps`. */
+export const fluxOwnerTitle = (labels: KubeLabels): string | undefined =>
+  fluxWriterIn(labels)?.replace(/^\S+ /, "");
+
 /** The controller that a writer names. Undefined if it is none of Flux. */
 export function fluxControllerName(writer: string): (typeof CONTROLLERS)[number][1] | undefined {
   const [name] = writer.split(":");

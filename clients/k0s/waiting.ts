@@ -2,7 +2,8 @@
 import { ProviderError, hasReason, isConnectionLost, isUnanswered } from "../../base/errors";
 import type { Call } from "../host/operation";
 import { PollAgain, Wait, poll } from "../../base/wait";
-import { PodWaitLimit } from "../kube/podWaitLimit";
+import { isDutyPod } from "../kube/duties";
+import { PodWaitLimit, stuckPodError } from "../kube/podWaitLimit";
 import type { ClusterClient } from "./access";
 import type { K0sState } from "./observed";
 import type { RetryAttempt } from "../../base/wait";
@@ -26,7 +27,10 @@ export interface ClusterWaitOptions {
   name: string;
   what: string;
   seconds: number;
-  /** The wait is for pods of this node, so the time of image pulls does not count. */
+  /**
+   * The wait is for the pods of Cilium and Ceph on this node. The time of image pulls does not
+   * count, and the wait ends if one of these pods is stuck.
+   */
   podsOf?: string;
   until: (observed: K0sState) => boolean;
   /** Called each time that `until` returns false. */
@@ -70,6 +74,8 @@ export async function awaitClusterState(
       if (isConnectionLost(error)) last = error.what;
     }
     if (podsOf !== undefined) await limit.look();
+    const stuck = limit.stuck.find(({ node, pod }) => node === podsOf && isDutyPod(pod));
+    if (stuck !== undefined) throw stuckPodError(`${name}: stopped waiting until ${what}`, stuck);
     if (Date.now() - pace.deadline > AFTER_SLEEP_MS) {
       deadlineAfterSleep ??= Date.now() + AFTER_SLEEP_MS;
     }

@@ -82,13 +82,15 @@ const onNode = ({ name }: KubeNode): Record<string, string> => ({
   fieldSelector: `spec.nodeName=${name}`,
 });
 
+/** Whether this is a pod of Cilium or Ceph that its node needs. */
+export const isDutyPod = ({ labels }: KubeObject["metadata"]): boolean =>
+  CSI_PLUGIN.test(labels["app"] ?? "") ||
+  Object.entries(labels).some((label) => LABELS.includes(label.join("=")));
+
 /** Lists the ready pods of Cilium and Ceph on a node, as duties. Empty without those add-ons. */
 export async function workingDuties(objects: ObjectApi, node: KubeNode): Promise<NodeDuty[]> {
-  const hasDuty = ({ metadata }: KubeObject): boolean =>
-    CSI_PLUGIN.test(metadata.labels["app"] ?? "") ||
-    Object.entries(metadata.labels).some((label) => LABELS.includes(label.join("=")));
   const pods = await objects.list("/api/v1/pods", onNode(node));
-  return pods.filter(hasDuty).flatMap((one) => dutyOf(one, node));
+  return pods.filter(({ metadata }) => isDutyPod(metadata)).flatMap((one) => dutyOf(one, node));
 }
 
 /** Reads the duties from the node's annotation. A damaged one counts as removed. */

@@ -14,6 +14,8 @@ import { z } from "zod";
 import { SharedTask } from "../../base/shared";
 import { Wait } from "../../base/wait";
 import type { Limits } from "../../base/wait";
+import { PULL_FAILURES, findDeadEnd } from "./deadEnds";
+import type { DeadEnd } from "./deadEnds";
 import { statusConditions } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 
@@ -25,11 +27,10 @@ const LOOK_MS = 30_000;
  * drops events of a pod that has many, so their failure may never show.
  */
 const MAX_ATTEMPTS = 3;
-const FAILURES = ["ErrImagePull", "ImagePullBackOff"];
 /** With another reason, such as `CrashLoopBackOff`, a container has its image. */
-const BEFORE_START = ["", "ContainerCreating", "PodInitializing", ...FAILURES];
+const BEFORE_START = ["", "ContainerCreating", "PodInitializing", ...PULL_FAILURES];
 
-/** A container that waits for its image. */
+/** A container that waits for its image, or is at a dead end. */
 export interface ImagePull {
   pod: KubeObject["metadata"];
   container: string;
@@ -37,6 +38,8 @@ export interface ImagePull {
   node: string;
   /** The kubelet's reason and message. Absent: the pull is running, or queued. */
   failure?: string;
+  /** Present if waiting cannot cure that failure. */
+  deadEnd?: DeadEnd;
 }
 
 export interface ImagePullSource {
@@ -105,13 +108,14 @@ export class ImagePullWatcher implements ImagePullSource {
     this.latest = new Map();
     const running: { pull: ImagePull; since: number }[] = [];
     const failing: ImagePull[] = [];
-    for (const { key, pull, failure } of candidates) {
+    for (const { key, pull, failure, deadEnd } of candidates) {
       const event = events.get(key) ?? remembered.get(key);
       if (event !== undefined) this.latest.set(key, event);
       if (silent.includes(pull.node)) continue;
       if (event?.reason === "Pulling" && event.count <= MAX_ATTEMPTS) {
         running.push({ pull, since: timeOf(event) });
-      } else if (failure !== undefined) failing.push({ ...pull, failure });
+      } else if (failure !== undefined)
+        failing.push({ ...pull, failure, ...(deadEnd && { deadEnd }) });
     }
     return [...running.sort((a, b) => a.since - b.since).map(({ pull }) => pull), ...failing];
   }
@@ -122,6 +126,7 @@ interface WaitingContainer {
   key: string;
   pull: ImagePull;
   failure: string | undefined;
+  deadEnd: DeadEnd | undefined;
 }
 
 /** The containers of a scheduled pod that have not started. */
@@ -134,11 +139,13 @@ function waitingContainers(object: KubeObject): WaitingContainer[] {
     const found = states.find((one) => one.name === name)?.state;
     if (found !== undefined && found.waiting === undefined) return [];
     const { reason = "", message = "" } = found?.waiting ?? {};
-    if (!BEFORE_START.includes(reason)) return [];
+    const deadEnd = findDeadEnd(object.spec, { name, image, reason, message });
+    if (deadEnd === undefined && !BEFORE_START.includes(reason)) return [];
     return {
       key: `${pod.uid}/${name}`,
       pull: { pod, container: name, image, node: spec.nodeName },
-      failure: FAILURES.includes(reason) ? `${reason}: ${message}` : undefined,
+      failure: deadEnd || PULL_FAILURES.includes(reason) ? `${reason}: ${message}` : undefined,
+      deadEnd,
     };
   });
 }

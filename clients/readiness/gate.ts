@@ -4,6 +4,7 @@
  */
 import { ApiFailure } from "../kube/failure";
 import type { ImagePull } from "../kube/imagePulls";
+import { stuckPodError } from "../kube/podWaitLimit";
 import type { PodWaitLimit } from "../kube/podWaitLimit";
 import type { ObjectApi } from "../kube/objectClient";
 import { growingPollPause } from "../k0s/waiting";
@@ -13,6 +14,7 @@ import { PollAgain, cancelledError, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 import { explainNotReady } from "./reasons";
 import type { NotReadySubject } from "./reasons";
+import { findStuckPod } from "./stuck";
 
 const LOOK_SECONDS = 60;
 /** Additional time to find the reasons after the gate has timed out. */
@@ -59,7 +61,10 @@ interface Closed {
   unmet: Unmet;
 }
 
-/** Waits until all gates are open. An API that does not answer for a while is not an error. */
+/**
+ * Waits until all gates are open, or one of them needs a pod that is stuck. An API that does not
+ * answer for a while is not an error.
+ */
 export async function awaitGates(
   call: Call,
   cluster: ObjectApiSource,
@@ -85,6 +90,12 @@ export async function awaitGates(
     if (call.signal.aborted) throw cancelledError(name);
     if (closed.length === 0) return;
     await limit.look();
+    for (const one of closed) {
+      const [stuck] = one.unmet.about.flatMap((subject) =>
+        subject.kind === "object" ? (findStuckPod(subject.object, limit.stuck) ?? []) : [],
+      );
+      if (stuck) throw stuckPodError(`${name}: stopped waiting until ${lineOf(one)}`, stuck, place);
+    }
     const about = closed.flatMap(({ unmet }) => unmet.about);
     const waited = (): number => Math.round(waitedMs() / 1000);
     const timedOut = async (): Promise<Error> => {

@@ -27,15 +27,24 @@ export function kubeApiViaProvider(provider: pulumi.ProviderResource): KubeApiVi
   };
 }
 
-async function call(
+/** Calls a function of our provider. Empty if the provider has no configuration yet. */
+export async function askProvider(
   resource: pulumi.ProviderResource,
   token: string,
   question: object,
-): Promise<HttpAnswer> {
+): Promise<string> {
   const provider = (await pulumi.ProviderResource.register(resource)) ?? "";
   const args = { question: asPulumiSecret(JSON.stringify(question)) };
   const result = unwrapPulumiSecrets((await askEngine(token, args, { provider }))?.toJavaScript());
-  const text = textAt(result, "answer");
+  return textAt(result, "answer");
+}
+
+async function call(
+  provider: pulumi.ProviderResource,
+  token: string,
+  question: object,
+): Promise<HttpAnswer> {
+  const text = await askProvider(provider, token, question);
   if (text === "") throw new Error("the configuration of the provider is not known yet");
   const said = kubeResponseSchema.parse(JSON.parse(text));
   if ("silence" in said) throw new Error(importMarkedText(said.silence));

@@ -19,6 +19,7 @@ import { dataTexts, isKustomization, isSame, kubeKey } from "../../gitops/tree/o
 import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
 import { enforceFluxPlan, writeCliNotice } from "../confirmed";
 import { addFluxPlan } from "../plan";
+import { announceFluxPlan } from "../runJudge";
 import { lastOutputsOfOwnObjects, lastOutputsOfType } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";
@@ -71,6 +72,7 @@ export function fluxForecaster(
     for (const text of found.warnings) await pulumi.log.warn(printableLines(text), parent);
     if (found.refusal !== undefined) throw errorWithoutStack(printableLines(found.refusal));
     if (isPushed) enforceFluxPlan(found.deletions ?? []);
+    if (isPushed && !isIdle) await announceFluxPlan(parent, found.plan);
     if (found.renames === undefined) return;
     onRenames?.(hasSecretNames(found) ? pulumi.secret(found.renames) : found.renames);
   };

@@ -1,14 +1,19 @@
 /** Translates the plan of an `up` for the comparison with the baseline. Pure. */
 import { z } from "zod";
-import { MASKED_SECRET } from "../../base/secretMask";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import type { PlannedEffects } from "../ending/compare";
+import { giteaClaimOfSeed } from "../../contract/giteaClaim";
+import {
+  TYPES_THAT_REMOVE_APPS,
+  isClaimInFluxPlan,
+  listObjectsOfFluxPlan,
+  matchesMaskedText,
+} from "../../observation/judge/effects";
+import type { PlannedEffects } from "../../observation/judge/compare";
 import type { PreviewModel, ResourceChange } from "../plan/model";
 import { machinesWithEffect } from "../plan/report/overview";
 import { listPlannedSteps } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
-import { giteaClaimOfSeed } from "../stack/giteaClaim";
 import type { Reported } from "./preview";
 
 export function listPlannedEffects({
@@ -35,17 +40,11 @@ export function listPlannedEffects({
 
 const changesObjects = (change: ResourceChange): boolean =>
   parseUrn(change.urn).type.startsWith("kubernetes:") ||
-  isResource(change, "Seed", "GitSeed", "FluxHandOver", "K0sCluster");
+  isResource(change, ...TYPES_THAT_REMOVE_APPS);
 
 function namesClaim({ flux, claimLosses = [] }: PreviewModel, claim: string): boolean {
-  const deletions = (flux?.kustomizations ?? [])
-    .flatMap((one) => one.changes)
-    .filter(({ action }) => action === "delete");
-  const ofFlux = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions];
   return (
-    ofFlux.some(({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`)) ||
-    (flux?.renamed ?? []).some(({ from }) => matchesMaskedText(from, claim)) ||
-    claimLosses.some(({ name }) => matchesMaskedText(name, claim))
+    isClaimInFluxPlan(flux, claim) || claimLosses.some(({ name }) => matchesMaskedText(name, claim))
   );
 }
 
@@ -56,12 +55,6 @@ const mayRenewGiteaClaim = (events: string, claim: string): boolean =>
       !["same", "refresh"].includes(step.op) &&
       giteaClaimOfSeed(step.urn, (step.old ?? step.new)?.inputs) === claim,
   );
-
-function matchesMaskedText(masked: string, text: string): boolean {
-  const [start = "", ...rest] = masked.split(MASKED_SECRET);
-  const end = rest.at(-1);
-  return end === undefined ? text === start : text.startsWith(start) && text.endsWith(end);
-}
 
 const placed = z.object({
   namespace: z.string().optional(),
@@ -94,14 +87,8 @@ export function objectsChangedByFlux({
   flux,
   changes,
 }: Pick<PreviewModel, "flux" | "changes">): ChangedObjects {
-  if (flux?.isPushed !== true) return [];
-  const hasCommit = changes.some((one) => isResource(one, "GitSeed"));
-  if (hasCommit && flux.unread.length > 0) return "unknown";
-  const titles = flux.kustomizations
-    .filter(({ held }) => held === "")
-    .flatMap((one) => [`Kustomization ${one.name}`, ...one.changes.map(({ object }) => object)])
-    .concat((flux.renamed ?? []).map(({ claim }) => `PersistentVolumeClaim ${claim}`));
-  // The apps are found by their namespaces and Kustomizations, whose names the plan may hide.
-  const places = titles.map((one) => (one.startsWith("Kustomization ") ? one : one.split("/")[0]));
-  return places.some((one) => one?.includes(MASKED_SECRET)) ? "unknown" : titles;
+  return listObjectsOfFluxPlan(
+    flux,
+    changes.some((one) => isResource(one, "GitSeed")),
+  );
 }

@@ -1,5 +1,5 @@
 /** `pulumi-microvm up`: shows the plan, asks, and runs `pulumi up`. */
-import type { PlannedEffects } from "../ending/compare";
+import type { PlannedEffects } from "../../observation/judge/compare";
 import { withLockCleanup } from "../lock/jobLock";
 import type { EngineTarget } from "../pulumi/engine";
 import { withSharedLogins } from "../stack/sharedLogins";

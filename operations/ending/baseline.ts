@@ -1,7 +1,8 @@
 /** Reads the site before a command changes it. */
 import { asRead, takeReading } from "../../base/reading";
-import type { Reading } from "../../base/reading";
-import { within } from "../../base/wait";
+import { BASELINE_PART, readBaseline } from "../../observation/judge/baseline";
+import type { Baseline } from "../../observation/judge/baseline";
+import { EMPTY_SNAPSHOT } from "../../observation/judge/snapshot";
 import { isApiStopped } from "../../observation/stoppedCluster";
 import { isResource } from "../pulumi/resources";
 import { openStackCluster } from "../stack/cluster";
@@ -13,13 +14,8 @@ import { withHostsLeftOut } from "../status/observe";
 import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { EMPTY_SNAPSHOT, buildSnapshot, startSnapshotReads } from "./snapshot";
-import type { ClusterSnapshot } from "./snapshot";
 
-/** The command may be the repair of an API that hangs, so it must not wait long for it. */
-const BASELINE_SECONDS = 20;
-const SMALL_READ_SECONDS = 10;
-const PART = "the apps and PVCs before the change";
+export type { Baseline };
 
 /** The connections of a command, and what it knows of the stack. */
 export interface OpenSite {
@@ -27,12 +23,6 @@ export interface OpenSite {
   flags: StackFlags;
   state: StackState;
   hosts: StackHosts;
-}
-
-export interface Baseline {
-  snapshot: Reading<ClusterSnapshot>;
-  /** The API has answered no request at all, not even a small one. */
-  wasApiDown: boolean;
 }
 
 /** That of a site whose cluster does not exist yet, or is stopped. */
@@ -52,25 +42,7 @@ export async function takeBaseline(site: OpenSite): Promise<Baseline> {
   if (!hasRunningCluster(site)) return NO_CLUSTER_BASELINE;
   const { terminal, hosts, state } = site;
   const { context } = openStackCluster(terminal, hosts, state);
-  const objects = hosts.pool.cluster().objects(within(context, BASELINE_SECONDS));
-  const reads = startSnapshotReads(objects);
-  const [snapshot, results] = await terminal.during("looking at the apps", () =>
-    Promise.all([
-      takeReading(PART, Promise.all(reads).then(buildSnapshot)),
-      Promise.allSettled(reads),
-    ]),
-  );
-  const wasApiDown =
-    results.every(({ status }) => status === "rejected") && !(await answersSmallRead(site));
-  hosts.signal.throwIfAborted();
-  return { snapshot, wasApiDown };
-}
-
-/** Over a slow link, each list can miss its time limit although the API works. */
-async function answersSmallRead({ terminal, hosts, state }: OpenSite): Promise<boolean> {
-  const limits = within(hosts.context(state.prefix), SMALL_READ_SECONDS);
-  const read = hosts.pool.cluster().objects(limits).get("/api/v1/namespaces/default");
-  return (await terminal.during("asking the API", () => takeReading(PART, read))).isRead;
+  return terminal.during("looking at the apps", () => readBaseline(hosts.pool.cluster(), context));
 }
 
 /** The same for a command that has no connections. `known`: the state, if it was read already. */
@@ -79,7 +51,9 @@ export async function openSiteForBaseline(
   flags: StackFlags,
   { state: known, leftOut = [] }: SiteToOpen = {},
 ): Promise<Baseline> {
-  const read = known ? asRead(known) : await takeReading(PART, readRecordedState(terminal, flags));
+  const read = known
+    ? asRead(known)
+    : await takeReading(BASELINE_PART, readRecordedState(terminal, flags));
   if (!read.isRead) return { snapshot: read, wasApiDown: false };
   if (read.value === undefined) return NO_CLUSTER_BASELINE;
   const state = withHostsLeftOut(read.value, leftOut);

@@ -3,6 +3,7 @@
  * change, and passes it here after its last one. It has no green line of its own.
  */
 import { takeReading } from "../../base/reading";
+import { asUnchecked } from "../../observation/judge/finding";
 import { keepLoginsOf } from "../stack/sharedLogins";
 import { withOpenHosts } from "../stack/stackHosts";
 import type { StackHosts } from "../stack/stackHosts";
@@ -18,7 +19,7 @@ import { runInterruptibly } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import type { OpenSite, SiteToOpen } from "./baseline";
-import { EMPTY_INSPECTION, asUnchecked, inspectApps, looksAtApps } from "./inspection";
+import { EMPTY_INSPECTION, inspectApps, looksAtApps } from "./inspection";
 import type { AppCheck, Inspection } from "./inspection";
 import { judgePreview, observeSiteFindings } from "./siteFindings";
 import { formatEndingVerdict, isLeftover } from "./verdict";

@@ -1,25 +1,21 @@
-/** Decides how long to wait for the apps, and what it means if they were not read. */
-import { takeReading } from "../../base/reading";
-import type { UnreadPart } from "../../base/reading";
+/** Asks the judge of a run about the apps, and adds how to reach them. */
 import { within } from "../../base/wait";
 import { isServiceIdle } from "../../clients/apps/idle";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
+import type { PlannedEffects } from "../../observation/judge/compare";
+import { judgeRun } from "../../observation/judge/judge";
+import type { SiteBefore } from "../../observation/judge/judge";
 import { openStackCluster } from "../stack/cluster";
-import { asFault, asNote } from "../status/findings/finding";
+import { asNote } from "../status/findings/finding";
 import type { StackFinding } from "../status/findings/finding";
 import { awaitServiceAddresses } from "./addresses";
-import { awaitAndCompare, repeatAfterErrors } from "./apps";
 import { hasRunningCluster } from "./baseline";
-import type { Baseline, OpenSite } from "./baseline";
-import type { PlannedEffects } from "./compare";
-import { EMPTY_SNAPSHOT } from "./snapshot";
-import { AWAITED_SECONDS } from "./watch";
+import type { OpenSite } from "./baseline";
 import { describeAppAccess } from "./web";
-import type { WebCommand } from "./web";
+import type { WebCommand, WebObstacles } from "./web";
 
 export interface AppCheck {
-  /** `unchanged`: the command has found nothing to do. */
-  before: Baseline | "unchanged";
+  before: SiteBefore;
   planned?: PlannedEffects;
   web?: readonly WebCommand[];
   /** The command knows that a further wait for the apps is useless. */
@@ -37,9 +33,6 @@ export interface Inspection {
 
 export const EMPTY_INSPECTION: Inspection = { regressions: [], others: [], access: [] };
 
-export const asUnchecked = ({ part, reason }: UnreadPart): StackFinding =>
-  asFault("read", part, `Not read: ${part}\n${reason}`);
-
 const hasNoChanges = ({ before, planned }: AppCheck): boolean =>
   before === "unchanged" && planned?.changed === undefined;
 
@@ -48,55 +41,33 @@ export const looksAtApps = (site: OpenSite, check: AppCheck): boolean =>
   hasRunningCluster(site) && (!hasNoChanges(check) || (check.web ?? []).length > 0);
 
 /** Waits for the apps, and compares them and the PVCs with the baseline. */
-export async function inspectApps(site: OpenSite, ending: AppCheck): Promise<Inspection> {
-  const { before } = ending;
-  if (!looksAtApps(site, ending)) return EMPTY_INSPECTION;
-  const reading = await takeReading("the apps and PVCs", lookAtApps(site, ending));
-  const found = reading.isRead ? reading.value : EMPTY_INSPECTION;
-  const unread = [before === "unchanged" ? [] : before.snapshot, reading]
-    .flat()
-    .flatMap((one) => (one.isRead ? [] : asUnchecked(one)));
-  // A failed read may hide a regression, unless nothing has changed, or nothing could be worse.
-  return before === "unchanged" || before.wasApiDown
-    ? { ...found, others: [...unread, ...found.others] }
-    : { ...found, regressions: [...found.regressions, ...unread] };
-}
-
-function lookAtApps(
-  { terminal, hosts, state }: OpenSite,
-  { before, planned = {}, web = [], hasWaited = false }: AppCheck,
-): Promise<Inspection> {
+export async function inspectApps(site: OpenSite, check: AppCheck): Promise<Inspection> {
+  if (!looksAtApps(site, check)) return EMPTY_INSPECTION;
+  const { terminal, hosts, state } = site;
+  const { before, planned = {}, web = [], hasWaited = false } = check;
   const { context } = openStackCluster(terminal, hosts, state);
   const { signal } = context;
   const api = () => context.pool.cluster().objects(within(context, ANSWER_SECONDS));
-  const since = hasWaited || hasNoChanges({ before, planned }) ? undefined : Date.now();
-  const deadline = since === undefined ? 0 : since + AWAITED_SECONDS * 1000;
-  const baseline = before === "unchanged" ? undefined : before.snapshot;
-  const snapshot = baseline && (baseline.isRead ? baseline.value : EMPTY_SNAPSHOT);
-  const wasApiDown = before !== "unchanged" && before.wasApiDown;
+  const since = hasWaited || hasNoChanges(check) ? undefined : Date.now();
   let awaited = "the apps";
-  const onWaiting = (apps: string): void => void (awaited = apps);
+  const wait = { api, signal, since, onWaiting: (apps: string): void => void (awaited = apps) };
+  const { changed = [] } = planned;
+  const services = web.map(({ namespace, name }) => `Service ${namespace}/${name}`);
+  const watched = changed === "unknown" ? changed : [...changed, ...services];
 
-  const look = async (): Promise<Inspection> => {
-    const unreachable = await awaitServiceAddresses(api, web, deadline, signal);
-    const { changed = [] } = planned;
-    const services = web.map(({ namespace, name }) => `Service ${namespace}/${name}`);
-    const watched = changed === "unknown" ? changed : [...changed, ...services];
-    const [{ regressions, notes, namespaces }, areIdle] = await Promise.all([
-      awaitAndCompare({ api, signal, since, onWaiting }, snapshot, {
-        ...planned,
-        changed: watched,
-      }),
-      Promise.all(web.map((service) => isServiceIdle(api(), service))),
-    ]);
-    const ofServices = [...unreachable].map(([service, why]) =>
-      asNote("service", `Service ${service}`, `The Service ${service} ${why}`),
-    );
-    const access = describeAppAccess(web, { unreachable, areIdle, waiting: namespaces });
-    return { regressions, others: [...notes, ...ofServices], access };
-  };
-  return terminal.during(
-    () => `waiting for ${awaited}`,
-    () => repeatAfterErrors(look, wasApiDown ? 0 : deadline, signal),
+  const judge = () =>
+    judgeRun<WebObstacles>(wait, before, { ...planned, changed: watched }, async (compare, end) => {
+      const unreachable = await awaitServiceAddresses(api, web, end, signal);
+      const [compared, areIdle] = await Promise.all([
+        compare(),
+        Promise.all(web.map((service) => isServiceIdle(api(), service))),
+      ]);
+      return [compared, { unreachable, areIdle, waiting: compared.namespaces }];
+    });
+  const { regressions, notes, more } = await terminal.during(() => `waiting for ${awaited}`, judge);
+  const ofServices = [...(more?.unreachable ?? [])].map(([service, why]) =>
+    asNote("service", `Service ${service}`, `The Service ${service} ${why}`),
   );
+  const access = more === undefined ? [] : describeAppAccess(web, more);
+  return { regressions, others: [...notes, ...ofServices], access };
 }

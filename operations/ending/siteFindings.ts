@@ -1,5 +1,6 @@
 /** The findings that `status` would have after a command, without its notes. */
 import { asUnread, takeReading } from "../../base/reading";
+import { asUnchecked } from "../../observation/judge/finding";
 import { selectResources } from "../pulumi/resources";
 import { tabulateRun } from "../status/afterRun";
 import type { RunObservations } from "../status/afterRun";
@@ -11,7 +12,6 @@ import type { ObservedStack } from "../status/findings/observedStack";
 import { observeStack } from "../status/observe";
 import { hasRunningCluster } from "./baseline";
 import type { OpenSite } from "./baseline";
-import { asUnchecked } from "./inspection";
 import { isLeftover } from "./verdict";
 
 const PART = "the site";

@@ -4,7 +4,7 @@ import { ownCommand } from "../../contract/commands";
 import type { HostDrainActions } from "../../provider/commands/drain";
 import { takeBaseline } from "../ending/baseline";
 import type { OpenSite } from "../ending/baseline";
-import type { PlannedEffects } from "../ending/compare";
+import type { PlannedEffects } from "../../observation/judge/compare";
 import { endCommand } from "../ending/ending";
 import { printForeignCordons } from "../stack/cluster";
 import type { StackHosts } from "../stack/stackHosts";

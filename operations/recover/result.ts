@@ -2,7 +2,7 @@
 import { asRead } from "../../base/reading";
 import { ownCommand } from "../../contract/commands";
 import type { Ending } from "../ending/ending";
-import { EMPTY_SNAPSHOT } from "../ending/snapshot";
+import { EMPTY_SNAPSHOT } from "../../observation/judge/snapshot";
 import type { RecoveryPlan } from "./plan";
 import type { RecoveryOutcome } from "./steps";
 

@@ -14,7 +14,7 @@ import { endsInTime } from "../../base/wait";
 import { ownCommand } from "../../contract/commands";
 import type { RecoveryRecord } from "../../contract/recovery";
 import { removeRecoveryRecord, writeRecoveryRecord } from "../../observation/recoveryRecord";
-import { awaitApps } from "../ending/watch";
+import { awaitApps } from "../../observation/judge/watch";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";

@@ -3,24 +3,12 @@
  * It needs no recovery, because `up` pushes the repository again. A PVC of the same
  * name in another namespace is an ordinary one.
  */
-import { z } from "zod";
-import { COMPONENT_PREFIX, GITEA_SERVER } from "../../contract/components";
-import { giteaClaimName } from "../../contract/giteaClaim";
-import { parseJson } from "../../contract/json";
+import { giteaClaimOfSeed } from "../../contract/giteaClaim";
 import { giteaReleaseInSite } from "../../site/gitops/giteaClaim";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "./state";
 
 type Site = Pick<SiteModel, "gitOps">;
-
-const seedInputs = z.object({ namespace: z.string(), values: z.string().catch("") });
-
-/** For a resource of a state or a plan. Undefined unless it is Gitea's `Seed`. */
-export function giteaClaimOfSeed(urn: string, inputs: unknown): string | undefined {
-  if (!urn.includes(`${COMPONENT_PREFIX}${GITEA_SERVER}$`)) return undefined;
-  const seed = seedInputs.safeParse(inputs).data;
-  return seed && `${seed.namespace}/${giteaClaimName(parseJson(seed.values))}`;
-}
 
 export const giteaClaimInState = ({ resources }: StackState): string | undefined =>
   resources.map(({ urn, inputs }) => giteaClaimOfSeed(urn, inputs)).find(Boolean);

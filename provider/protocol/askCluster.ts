@@ -13,7 +13,7 @@ import { exportMarkedText } from "../../contract/commands";
 
 const ANSWER_MS = 45_000;
 
-const questionIn = (args: WireMap): unknown =>
+export const questionIn = (args: WireMap): unknown =>
   JSON.parse(z.string().parse(revealSecrets(args)["question"]));
 
 /** Sends a request of the program to the API. Each method but GET becomes a dry run. */

@@ -9,6 +9,7 @@ import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
 import { ASKS_ENV } from "../../contract/consent";
 import { READ_PLAN_TOKEN } from "../../contract/readPlan";
+import { JUDGE_RUN_TOKEN } from "../../contract/runJudge";
 import { parseUrn } from "../../base/urn";
 import { addStackToErrorAdvice } from "./advisedError";
 import { proxyKubeDryRun, protectManagedFields } from "./askCluster";
@@ -29,6 +30,7 @@ import { PlanKeeper } from "./planKeeper";
 import { removePluginKubeconfigs } from "./pluginKubeconfigs";
 import type { RegisteredResources } from "./registeredResources";
 import { RESOURCES_BY_TOKEN } from "../resources";
+import { RunJudge } from "./runJudge";
 import { pulumiPackageSchema } from "./schema";
 import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
@@ -54,6 +56,7 @@ export class ProviderServer {
   private pool: HostPool | undefined;
   private readonly plan = new PlanKeeper();
   private readonly log: EngineLog;
+  private judge: RunJudge | undefined;
   private readonly unread: UnreadResources;
   private readonly cancelled = new AbortController();
   private readonly destroyGuard: DestroyGuard;
@@ -103,6 +106,7 @@ export class ProviderServer {
         this.pool = new HostPool(markLeftOutHosts(config), (host, { what }) => {
           this.log.notice({ kind: "silence", urn: "", host, what });
         });
+        this.judge = new RunJudge(this.pool, this.log, this.cancelled.signal);
         this.registered.clear();
         this.registered.takeOverClusters();
         // With `--target`, the engine starts the plugin `kubernetes`, but checks no `ClusterApi`.
@@ -175,7 +179,9 @@ export class ProviderServer {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
     const news = properties("properties") ?? {};
-    const made = await resource.create(context, news, message.getPreview());
+    const made = await this.judged(message, news, () =>
+      resource.create(context, news, message.getPreview()),
+    );
     const response = new pb.CreateResponse();
     response.setId(made.id);
     return messages.encodeCreateResponse(response, made.properties);
@@ -204,10 +210,10 @@ export class ProviderServer {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
     const before = { state: request.properties("olds") ?? {}, inputs: oldInputsOf(request) };
+    const news = newsOf(request);
+    const update = () => resource.update(context, before, news, message.getPreview());
     try {
-      return messages.encodeUpdateResponse(
-        await resource.update(context, before, newsOf(request), message.getPreview()),
-      );
+      return messages.encodeUpdateResponse(await this.judged(message, news, update));
     } catch (error) {
       if (!(error instanceof InitFailed)) throw error;
       throw new InitFailed(message.getId(), error.properties, error.inputs, error.reasons);
@@ -234,17 +240,31 @@ export class ProviderServer {
     const hasProgram = this.registered.hasAny();
     // Our commands have compared their confirmation with the site already.
     if (!hasProgram && !context.confirmation) await this.destroyGuard.check(context, inputs);
-    await resource.remove({ ...context, hasProgram }, inputs, state);
+    const remove = () => resource.remove({ ...context, hasProgram }, inputs, state);
+    await (this.judge?.remove(urn, inputs, remove) ?? remove());
     return new Empty();
+  }
+
+  /** Runs a creation or an update, after the judge has seen the site as it was. */
+  private judged<T>(
+    request: { getUrn(): string; getPreview(): boolean },
+    inputs: WireMap,
+    work: () => Promise<T>,
+  ): Promise<T> {
+    if (this.judge === undefined || request.getPreview()) return work();
+    return this.judge.change(request.getUrn(), inputs, work);
   }
 
   private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {
     const token = message.getTok();
     if (token === READ_PLAN_TOKEN) return messages.encodeInvokeResponse(this.plan.take());
+    const args = properties("args") ?? {};
+    if (token === JUDGE_RUN_TOKEN && this.judge !== undefined) {
+      return messages.encodeInvokeResponse(await this.judge.invoke(args));
+    }
     const call = FUNCTIONS.get(token);
     if (call === undefined) throw new ProviderError("input", `unknown function ${token}`);
     if (this.pool === undefined) throw new Error("Configure was not called");
-    const args = properties("args") ?? {};
     const result = await call(this.pool.cluster(), this.cancelled.signal, args);
     return messages.encodeInvokeResponse(result);
   }

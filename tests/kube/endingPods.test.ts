@@ -9,7 +9,7 @@ import { pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import type { JsonMap } from "../../gitops/tree/json";
-import { takeSnapshotOfApp } from "../../operations/ending/snapshot";
+import { takeSnapshotOfApp } from "../../observation/judge/snapshot";
 import { removeLostMembers } from "../../provider/commands/recover";
 import {
   findClaimLosses,

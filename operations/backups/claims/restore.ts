@@ -13,7 +13,7 @@ import { ownCommand } from "../../../contract/commands";
 import { describeDataSource } from "../../../contract/owedData";
 import { list, plural } from "../../../contract/plural";
 import { takeBaseline } from "../../ending/baseline";
-import { planToAttach } from "../../ending/compare";
+import { planToAttach } from "../../../observation/judge/compare";
 import { endCommand } from "../../ending/ending";
 import type { Ending } from "../../ending/ending";
 import { asFault } from "../../status/findings/finding";

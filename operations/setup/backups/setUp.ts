@@ -5,7 +5,7 @@ import { backUpEverything } from "../../backups/all";
 import { claimsCheckCommand } from "../../backups/claims/command";
 import { upCommand } from "../../deploy/up";
 import { openSiteForBaseline } from "../../ending/baseline";
-import type { PlannedEffects } from "../../ending/compare";
+import type { PlannedEffects } from "../../../observation/judge/compare";
 import { openSiteAndEnd } from "../../ending/ending";
 import { readSiteModel, siteFile } from "../../stack/site";
 import { EXIT, exitCodeForError, messageWithRemedy } from "../../terminal/errors";

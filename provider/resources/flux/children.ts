@@ -1,9 +1,11 @@
 /**
  * Waits for the Kustomizations below the root Kustomization. The root is Ready as soon as they
  * exist, but they contain the add-ons and workloads. They belong to Flux, which retries failures,
- * so the wait never fails.
+ * so the wait never fails. It leaves out those that wait for a stuck pod.
  */
 import { endsInTime, within } from "../../../base/wait";
+import { followHeldObjects } from "../../../clients/apps/held";
+import type { HeldObjects } from "../../../clients/apps/held";
 import {
   REQUESTED_AT,
   fluxObjectSchema,
@@ -36,33 +38,45 @@ const parentOf = ({ metadata: { labels } }: Part): string | undefined =>
   labels[`${GROUP}/name`] &&
   `Kustomization ${labels[`${GROUP}/namespace`] ?? ""}/${labels[`${GROUP}/name`] ?? ""}`;
 
-/** Waits for the Kustomizations below the root Kustomization, whose title is `root`. */
+/**
+ * Waits for the Kustomizations below the root Kustomization, whose title is `root`. Returns what it
+ * has given up on because of stuck pods.
+ */
 export async function awaitFluxChildren(
   context: Context,
   shared: PodWaitLimit,
   root: string,
-): Promise<void> {
+): Promise<HeldObjects> {
   const cluster = context.pool.cluster();
   const retry = {
     requestedAt: new Date().toISOString(),
     deadline: within(context, NAMESPACE_SECONDS).deadline,
   };
-  const wait = (limit: PodWaitLimit, isAwaited: (part: Part) => boolean): Promise<void> => {
-    const listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
+  let held: HeldObjects = new Map();
+  const wait = (limit: PodWaitLimit, isChild: (part: Part) => boolean): Promise<void> => {
+    const readHeld = followHeldObjects(limit);
+    const isAwaited = (part: Part): boolean => isChild(part) && !held.has(fluxObjectTitle(part));
+    let listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
+        const found = await readHeld(api);
+        if ([...found.keys()].some((title) => !held.has(title))) {
+          held = new Map([...held, ...found]);
+          listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
+        }
         const left = await listUnfinished(api);
         return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
       },
     };
     return awaitGates(context, cluster, { name: "Flux", gates: [gate], limit });
   };
-  if (!(await endsInTime(wait(shared, (part) => parentOf(part) === root)))) return;
+  if (!(await endsInTime(wait(shared, (part) => parentOf(part) === root)))) return held;
   // Pulls do not extend this wait, because it only looks for early failures.
   const deadline = Math.min(shared.deadline, within(context, NESTED_SECONDS).deadline);
   const brief = new PodWaitLimit({ ...context, deadline }, cluster, NESTED_SECONDS);
   await endsInTime(wait(brief, (part) => parentOf(part) !== undefined));
+  return held;
 }
 
 interface Retry {

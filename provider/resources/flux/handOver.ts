@@ -11,12 +11,15 @@ import { CLAIMS_PENDING_ENV } from "../../../contract/recovery";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
+import { followHeldObjects } from "../../../clients/apps/held";
+import type { HeldObjects, HeldReader } from "../../../clients/apps/held";
 import { readSubstitutionMask } from "../../../clients/apps/secretValues";
 import { REQUESTED_AT, commitIn, isRequested, whyUnready } from "../../../clients/flux/fluxObjects";
 import type { FluxObject } from "../../../clients/flux/fluxObjects";
 import { fluxTroubles, isAtHealthCheck } from "../../../clients/flux/health";
 import { readFlux, indexFluxObjects } from "../../../clients/flux/view";
-import { PodWaitLimit } from "../../../clients/kube/podWaitLimit";
+import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { PodWaitLimit, stuckPodError } from "../../../clients/kube/podWaitLimit";
 import { awaitGates } from "../../../clients/readiness/gate";
 import type { Gate } from "../../../clients/readiness/gate";
 import type { NotReadySubject } from "../../../clients/readiness/reasons";
@@ -92,25 +95,40 @@ function refuseUnbuildable(
   throw new ProviderError("operation", mask(describeFluxTrouble(trouble)), trouble.remedy);
 }
 
-/** Returns the source and the root Kustomization, when Flux has applied the revision. */
-async function awaitFlux(context: Context, wanted: Inputs): Promise<SyncObjects> {
+/** A root Kustomization with health checks cannot become ready while they wait for a stuck pod. */
+async function refuseHeld(api: ObjectApi, wanted: Inputs, held: HeldObjects): Promise<void> {
+  const title = rootTitle(wanted);
+  const stuck = held.get(title);
+  if (stuck === undefined) return;
+  const { what, remedy } = stuckPodError(`Flux: ${title} cannot become ready`, stuck);
+  const mask = await readSubstitutionMask(api, [`Pod ${stuck.pod.namespace}/${stuck.pod.name}`]);
+  throw new ProviderError("operation", mask(what), remedy);
+}
+
+const rootTitle = ({ namespace, kustomization }: Inputs): string =>
+  `Kustomization ${namespace}/${kustomization}`;
+
+/**
+ * Waits until Flux has applied the revision. Returns the source and the root Kustomization, and what
+ * stuck pods hold up.
+ */
+async function awaitFlux(context: Context, wanted: Inputs): Promise<[SyncObjects, HeldObjects]> {
   const cluster = context.pool.cluster();
   const limit = new PodWaitLimit(context, cluster, context.workSeconds);
   refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
   await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
-    gates: [applied(wanted)],
+    gates: [applied(wanted, followHeldObjects(limit))],
     limit,
     remedy: `${ownCommand("status")} shows what fails, with a remedy. Follow it, and run up.`,
     place: `cluster ${cluster.config.name}`,
   });
-  const [objects] = await Promise.all([
+  return Promise.all([
     readFluxSync(cluster.objects(context), wanted),
     // The children get the remaining time of the same limit.
-    awaitFluxChildren(context, limit, `Kustomization ${wanted.namespace}/${wanted.kustomization}`),
+    awaitFluxChildren(context, limit, rootTitle(wanted)),
   ]);
-  return objects;
 }
 
 async function handOver(context: Context, wanted: Inputs): Promise<State> {
@@ -118,7 +136,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
   const either = new AbortController();
   const call = { ...context, signal: AbortSignal.any([context.signal, either.signal]) };
   const applying = awaitFlux(call, wanted);
-  const [objects] = await Promise.all([
+  const [[objects, held]] = await Promise.all([
     applying,
     completeRenames(call, wanted.renames, applying),
   ]).finally(() => either.abort());
@@ -126,7 +144,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
   await guardFromPruning(fluxKubeApi(context), wanted.namespace);
   const [{ writers }] = await Promise.all([
     observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
-    reportFluxAfterUp(context),
+    reportFluxAfterUp(context, held),
   ]);
   const state = reached(context, wanted, objects);
   return { ...state, writers: { ...state.writers, ...writers } };
@@ -136,7 +154,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
  * Requests a reconciliation of both objects, and waits until Flux has handled the requests. Flux
  * handles only the latest request, so this repeats a request that somebody else has replaced.
  */
-function applied(wanted: Inputs): Gate {
+function applied(wanted: Inputs, readHeld: HeldReader): Gate {
   const requestedAt = new Date().toISOString();
   return {
     what: `Flux has applied ${wanted.revision.slice(0, 12)}`,
@@ -153,6 +171,7 @@ function applied(wanted: Inputs): Gate {
       const why = pending(wanted, requestedAt, objects);
       if (why === undefined) return undefined;
       if (isFetched(objects, requestedAt) && waitsForRecovery(wanted, objects)) return undefined;
+      if (isFetched(objects, requestedAt)) await refuseHeld(api, wanted, await readHeld(api));
       // The message of a failure can quote the secret variables of the tree.
       const mask = hasFailed(objects) ? await readSubstitutionMask(api, []) : String;
       refuseUnbuildable(wanted, requestedAt, objects, mask);

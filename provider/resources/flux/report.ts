@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import { warnOfFault } from "../../../base/log";
 import { nearestProject } from "../../../base/project";
 import { within } from "../../../base/wait";
+import type { HeldObjects } from "../../../clients/apps/held";
 import { readSubstitutionMask } from "../../../clients/apps/secretValues";
 import { compareCheckoutToFlux } from "../../../clients/flux/checkout";
 import type { CheckoutVersusFlux } from "../../../clients/flux/checkout";
@@ -132,11 +133,15 @@ function differenceOf(
   );
 }
 
-/** Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. */
-export async function reportFluxAfterUp(context: Context): Promise<void> {
+/**
+ * Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. It leaves
+ * out `held`, because the judge of the run reports the stuck pods.
+ */
+export async function reportFluxAfterUp(context: Context, held: HeldObjects): Promise<void> {
   const { log, urn, pool } = context;
   const all = fluxTroublesOfRun(await readFlux(fluxKubeApi(context)));
-  const busy = all.filter(
+  const unexplained = all.filter(({ title }) => !held.has(title));
+  const busy = unexplained.filter(
     ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),
   );
   // The engine prints the warnings of the refresh at the end of the run too.
@@ -144,7 +149,7 @@ export async function reportFluxAfterUp(context: Context): Promise<void> {
   const list = async (titles: string[]): Promise<string> =>
     shortList(NAMED, titles.map(await readMask(context, titles)));
   if (solved.length > 0) log.info(urn, `Flux: solved during this run: ${await list(solved)}`);
-  const left = all.filter((one) => !busy.includes(one));
+  const left = unexplained.filter((one) => !busy.includes(one));
   await warnOfTroubles(context, left);
   if (busy.length === 0) return;
   const names = await list(busy.map(({ title }) => title));

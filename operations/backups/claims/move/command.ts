@@ -5,7 +5,7 @@ import { pvcTitle } from "../../../../clients/kube/volumes";
 import type { PvcName } from "../../../../clients/kube/volumes";
 import { list, plural } from "../../../../contract/plural";
 import { takeBaseline } from "../../../ending/baseline";
-import { planToAttach } from "../../../ending/compare";
+import { planToAttach } from "../../../../observation/judge/compare";
 import { endCommand } from "../../../ending/ending";
 import { CliError, EXIT } from "../../../terminal/errors";
 import type { ExitCode } from "../../../terminal/errors";

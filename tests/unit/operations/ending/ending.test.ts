@@ -1,7 +1,7 @@
 /** The last line is green only if the site was read, and is not worse than before. */
 import { ProviderError } from "../../../../base/errors";
-import { repeatAfterErrors } from "../../../../operations/ending/apps";
-import { planToAttach } from "../../../../operations/ending/compare";
+import { repeatAfterErrors } from "../../../../observation/judge/apps";
+import { planToAttach } from "../../../../observation/judge/compare";
 import { asFault, asWarning } from "../../../../operations/status/findings/finding";
 import { DEPLOYMENTS, PODS, READY, VOLUMES, pod, workload } from "../../clients/apps/objects";
 import { CLAIMS, WEB_APP, claimOn, healthySite, volumeNamed } from "./site";

@@ -33,6 +33,7 @@ export interface ClusterSnapshot {
   /** By title, such as `Deployment shop/web`: the workload, or a pod of another owner. */
   ready: ReadonlyMap<string, KubeObject>;
   unready: readonly UnreadyApp[];
+  pods: readonly KubeObject[];
   /** The volume of each bound PVC, by NAMESPACE/NAME. */
   claims: ReadonlyMap<string, VolumeIdentity>;
   /** Also the released ones. */
@@ -42,6 +43,7 @@ export interface ClusterSnapshot {
 export const EMPTY_SNAPSHOT: ClusterSnapshot = {
   ready: new Map(),
   unready: [],
+  pods: [],
   claims: new Map(),
   volumes: [],
 };
@@ -96,7 +98,7 @@ export function buildSnapshot([workloads, pods, claims, volumes]: Lists): Cluste
     const volume = byName.get(spec.volumeName);
     if (volume !== undefined) bound.set(pvcTitle(metadata), volume);
   }
-  return { ready, unready, claims: bound, volumes: identities };
+  return { ready, unready, pods, claims: bound, volumes: identities };
 }
 
 /** The PVC of an ephemeral volume ends with its pod, and an interim one with its restore. */

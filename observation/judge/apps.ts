@@ -7,10 +7,9 @@ import { describeUnreadyWorkload, explainUnreadyApps } from "../../clients/apps/
 import type { UnreadyWorkload } from "../../clients/apps/unready";
 import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { asFault, asNote } from "../status/findings/finding";
-import type { StackFinding } from "../status/findings/finding";
 import { compareClaims } from "./compare";
-import type { PlannedEffects } from "./compare";
+import type { JudgedApp, PlannedEffects } from "./compare";
+import type { RunFinding } from "./finding";
 import type { ClusterSnapshot } from "./snapshot";
 import { awaitApps } from "./watch";
 import type { AppWait } from "./watch";
@@ -21,9 +20,9 @@ const MIN_ATTEMPTS = 3;
 
 export interface ComparedCluster {
   /** What is worse than before. */
-  regressions: StackFinding[];
+  regressions: RunFinding[];
   /** The other apps that are not ready. */
-  notes: StackFinding[];
+  notes: RunFinding[];
   /** Those of all apps that are not ready. */
   namespaces: string[];
 }
@@ -40,27 +39,34 @@ export async function awaitAndCompare(
 
   const unapplied = await explainUnappliedChanges(api(), changes);
   const unready = await explainUnreadyApps(api(), apps);
-  const isRequired = (_: UnreadyWorkload, index: number): boolean =>
-    apps[index]?.duty === "required";
-  const others = [...unapplied, ...unready.filter((one, index) => !isRequired(one, index))];
+  const ofApps = unready.map((one, index) => asFinding(one, apps[index]));
   const ofClaims = before ? compareClaims(before, after, planned) : [];
   return {
     regressions: [
       ...(await hideSecretNames(api(), ofClaims)),
-      ...unready
-        .filter(isRequired)
-        .map((one) => asFault("app", one.workload, describeUnreadyWorkload(one))),
+      ...ofApps.filter(({ severity }) => severity === "fault"),
     ],
-    notes: others.map((one) => asNote("app", one.workload, describeUnreadyWorkload(one))),
+    notes: [
+      ...unapplied.map((one) => asFinding(one)),
+      ...ofApps.filter(({ severity }) => severity === "note"),
+    ],
     namespaces: [...unapplied, ...unready].map(({ namespace }) => namespace),
   };
 }
 
+const asFinding = (unready: UnreadyWorkload, app?: JudgedApp): RunFinding => ({
+  object: unready.workload,
+  topic: "app",
+  severity: app?.duty === "required" ? "fault" : "note",
+  what: describeUnreadyWorkload(unready),
+  remedy: app?.remedy ?? "",
+});
+
 /** The name of a PVC can contain a secret variable of Flux. */
 async function hideSecretNames(
   objects: ObjectApi,
-  findings: readonly StackFinding[],
-): Promise<StackFinding[]> {
+  findings: readonly RunFinding[],
+): Promise<RunFinding[]> {
   if (findings.length === 0) return [];
   const titles = findings.map(({ object }) => object);
   const mask = await readSubstitutionMask(objects, titles);

@@ -9,8 +9,7 @@ import type { ChangedObjects } from "../../clients/apps/changed";
 import type { UnreadyApp } from "../../clients/apps/unready";
 import { ownCommand } from "../../contract/commands";
 import { ADD_ON_NAMESPACES } from "../../contract/names";
-import { asFault } from "../status/findings/finding";
-import type { StackFinding } from "../status/findings/finding";
+import type { RunFinding } from "./finding";
 import type { ClusterSnapshot, VolumeIdentity } from "./snapshot";
 
 export type ClaimChange = "deleted" | "replaced";
@@ -43,6 +42,8 @@ export interface JudgedApp extends UnreadyApp {
    * - `known`: it was not ready before either, or the plan leaves it down.
    */
   duty: "required" | "awaited" | "known";
+  /** Present if the cause has one. */
+  remedy?: string;
 }
 
 /** The apps that are not ready, or are gone. `before` is undefined if nothing was changed. */
@@ -85,8 +86,8 @@ export function compareClaims(
   before: Pick<ClusterSnapshot, "claims">,
   after: ClusterSnapshot,
   { isClaimChangePlanned }: PlannedEffects,
-): StackFinding[] {
-  return [...before.claims].flatMap(([claim, volume]) => {
+): RunFinding[] {
+  return [...before.claims].flatMap(([claim, volume]): RunFinding[] => {
     const now = after.claims.get(claim);
     const isFormer = ({ name, uid }: VolumeIdentity): boolean =>
       name === volume.name && uid === volume.uid;
@@ -100,6 +101,6 @@ export function compareClaims(
     const remedy = isKept
       ? `To give it back: ${ownCommand(`reattach ${volume.name}`)}`
       : `If it has a backup: ${ownCommand(`pvc restore ${claim}`)}`;
-    return asFault("data", `data of ${claim}`, what, remedy);
+    return [{ object: `data of ${claim}`, topic: "data", severity: "fault", what, remedy }];
   });
 }
