@@ -10,9 +10,9 @@ import { printable } from "../../base/printable";
 const SHOWN_CHARACTERS = 200;
 
 /** A key with its colon, at the start of the line or of an entry in braces. */
-const KEY = /(?<=^[ -]*|[{,] )[A-Za-z][\w.-]*:(?=\s|$)/u;
+const KEY = /(?<=^[\s-]*|[{,] )[A-Za-z][\w.-]*:(?=\s|$)/u;
 /** Text between spaces, quotes, brackets and commas. */
-const WORD = /[^\s\p{Quotation_Mark}{}[\],]+/u;
+const WORD = /[^\s\p{Quotation_Mark}`{}[\],]+/u;
 const KEY_OR_WORD = new RegExp(`(${KEY.source})|${WORD.source}`, "gu");
 /** One sign, which may repeat. */
 const SIGNS = /^([^\p{L}\p{N}])\1*$/u;

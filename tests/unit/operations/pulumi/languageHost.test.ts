@@ -7,6 +7,6 @@ test.each([
   ["pulumi-resource-command", "/nix/store/0-pulumi-command-0.9.0/bin", 1],
 ])("%s in %s gives %d warnings", (plugin, directory, count) => {
   const message = `<{%reset%}>using ${plugin} from $PATH at ${directory}/${plugin}<{%reset%}>\n`;
-  const line = JSON.stringify({ diagnosticEvent: { message, severity: "warning" } });
+  const line = JSON.stringify({ sequence: 0, diagnosticEvent: { message, severity: "warning" } });
   expect(parseEngineEvents(line).flatMap(diagnosticsInEvent)).toHaveLength(count);
 });

@@ -17,6 +17,8 @@ function messageAfter(from: string, to: string): string {
 test.each([
   ["flake: ..", "<<<<<<< HEAD\nflake: ..\n=======\nflake: .\n>>>>>>> other", "<<<<<<< ***"],
   ["    nic: eno1", "=======\n    nic: eno1", "======="],
+  ["# yaml-lang", "```yaml\n# yaml-lang", "```***"],
+  ["  gateway:", "\tgateway:", " gateway: ***"],
   ['"1.36"', "“1.36”", "  k0sVersion: “***”"],
   ["memory: 4GiB", "memory: „4GiB“\r", "    memory: „***“"],
   [
