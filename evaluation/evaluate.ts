@@ -32,6 +32,7 @@ import { nixErrorSummary, readNixTraits } from "./nix";
 import type { RunShell } from "./nix";
 import { flakeSiteMismatches, parseFlakeOutput } from "./output";
 import type { FlakeOutput } from "./output";
+import { checkOwnModules } from "./ownModules";
 import { EvaluationPass } from "./pass";
 import type { EvaluationReporter } from "./report";
 import { recordingEvaluator } from "./recording";
@@ -74,6 +75,8 @@ export async function evaluateSite(
       readNixTraits(inspect).catch(() => undefined),
     ]);
     if (note !== undefined) report.note(note);
+    for (const text of snapshot ? await checkOwnModules(inspect, snapshot) : [])
+      report.warn?.(text);
     const tools = isPlain || traits === undefined ? undefined : { ...nix, traits };
     const cache = snapshot && tools && new EvaluationCache(snapshot, site, tools);
     const pass = new EvaluationPass(systemsOf(model), report, cache);

@@ -77,6 +77,14 @@ export async function prefetchFlake(
   return prefetched.parse(JSON.parse(stdout));
 }
 
+/** The store path of an input, from its entry `locked` of a flake.lock. */
+export async function fetchLockedTree(run: RunShell, locked: object): Promise<string> {
+  const words = 'eval --raw --option lazy-trees false --expr "$MICROVM_EXPRESSION"';
+  const tree = `builtins.removeAttrs (${toNixExpression(locked)}) [ "dir" ]`;
+  const environment = { MICROVM_EXPRESSION: `(builtins.fetchTree (${tree})).outPath` };
+  return (await run(`exec ${NIX} ${words}`, environment)).stdout.trim();
+}
+
 /**
  * Reads the `nixConfig` of a flake.nix as a Nix expression. Nix applies only that of the top flake,
  * so a flake that calls the user's must repeat it.
