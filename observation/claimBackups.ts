@@ -1,5 +1,5 @@
 /** Reads the backups in the bucket, and what the cluster has recorded about them. */
-import { ProviderError, errorText } from "../base/errors";
+import { ProviderError, errorText, hasReason } from "../base/errors";
 import { asUnread } from "../base/reading";
 import type { UnreadPart } from "../base/reading";
 import { within } from "../base/wait";
@@ -8,6 +8,7 @@ import type { BackupCheckResult, ClusterBackupUpload } from "../clients/backups/
 import type { InstalledBackups } from "../clients/backups/installation";
 import { judgeClaimBackups } from "../clients/backups/judge";
 import type { ClaimBackups } from "../clients/backups/judge";
+import type { StoredSnapshot } from "../clients/backups/receipts";
 import { adviseOnBucket } from "../clients/backups/resticErrors";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { ONE_PAGE } from "../clients/kube/objectClient";
@@ -25,13 +26,21 @@ export async function observeClaimBackups(
   now: number,
 ): Promise<ClaimBackups> {
   const [snapshots, claims, volumes] = await Promise.all([
-    listBucketSnapshots(openBackupAgents(within(context, ANSWER_SECONDS))).catch(
-      (error: unknown) => void gaps.push(describeUnreadBucket(error)),
-    ),
+    listSnapshots(context).catch((error: unknown) => void gaps.push(describeUnreadBucket(error))),
     listVolumeClaims(objects),
     listPersistentVolumes(objects),
   ]);
   return judgeClaimBackups({ settings, claims, volumes, snapshots }, now);
+}
+
+async function listSnapshots(context: ReadContext): Promise<StoredSnapshot[]> {
+  try {
+    return await listBucketSnapshots(openBackupAgents(within(context, ANSWER_SECONDS)));
+  } catch (error) {
+    const lacksAgent = hasReason(error, "foreign");
+    if (!lacksAgent || context.listSnapshotsHere === undefined) throw error;
+    return context.listSnapshotsHere();
+  }
 }
 
 function describeUnreadBucket(error: unknown): UnreadPart {

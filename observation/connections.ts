@@ -1,4 +1,5 @@
 /** The connections of one process to a site. Each machine has one connection and one probe. */
+import type { StoredSnapshot } from "../clients/backups/receipts";
 import type { BucketAccess } from "../clients/backups/restic";
 import { ClusterClient } from "../clients/k0s/access";
 import type { MemberConnector } from "../clients/k0s/access";
@@ -33,6 +34,8 @@ export interface ReadContext extends Call {
   log: EngineLog;
   /** Only in a command that opens the bucket: its address and keys, as the stack has them. */
   readBucket?: () => Promise<BucketAccess | undefined>;
+  /** Only before an upgrade has given the workers its agent: lists the bucket from this machine. */
+  listSnapshotsHere?: (() => Promise<StoredSnapshot[]>) | undefined;
 }
 
 interface KnownGuest {

@@ -195,11 +195,16 @@ export class StackObserver {
   }
 
   /** Reads the workloads and the claims. `now`: the time by the clocks of the site. */
-  async observeApps(found: StackObservations, now: number): Promise<AppsStatus | undefined> {
+  async observeApps(
+    found: StackObservations,
+    now: number,
+    listSnapshotsHere?: Context["listSnapshotsHere"],
+  ): Promise<AppsStatus | undefined> {
     const context = this.findApi(found);
     if (context === undefined) return undefined;
     if (!context.isRead) return unreadApps(context);
-    return withStrayDirectories(context.value, readAppsStatus(context.value, "all", now));
+    const reading = readAppsStatus({ ...context.value, listSnapshotsHere }, "all", now);
+    return withStrayDirectories(context.value, reading);
   }
 
   /** The revisions that Flux's Kustomizations have applied. Undefined for a stack without Flux. */

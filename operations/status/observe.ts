@@ -21,6 +21,7 @@ import type { StackFlags } from "../terminal/target";
 import { findSharedClockOffset, tabulateStack, unreadHypervisors } from "./findings/observedStack";
 import type { ClusterBackupDuty, ObservedStack } from "./findings/observedStack";
 import { nameReportSubjects } from "./subjects";
+import { isOfEarlierRelease, listRecordedBucket, separateUpgrade } from "./upgrade";
 
 /** Undefined after an interruption, which makes hosts look unreachable. */
 export async function observeStack(
@@ -57,16 +58,23 @@ async function readStack(
   const silent = early.hosts
     .filter(({ reason, closed }) => reason !== "" && closed === undefined)
     .map(({ host }) => host);
-  const [found, live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
+  const isEarlier = isOfEarlierRelease(state);
+  const now = Date.now() + (findSharedClockOffset(early.hosts) ?? 0);
+  const listHere = () => listRecordedBucket(state, stackHosts.signal);
+  const [observed, live, volumes, fluxRevisions, apps, clusterBackups] = await Promise.all([
     observing,
     stackHosts.observeServices(early),
     stackHosts.observeVolumes(early),
     stackHosts.observeRevisions(early),
-    stackHosts.observeApps(early, Date.now() + (findSharedClockOffset(early.hosts) ?? 0)),
+    stackHosts.observeApps(early, now, isEarlier ? listHere : undefined),
     layout &&
       state.config.cluster &&
       observeClusterBackups(stackHosts.context(state.prefix), silent),
   ]);
+  const hasBackups = apps?.backups.isRead !== true || apps.backups.value !== undefined;
+  const { found, pending } = isEarlier
+    ? separateUpgrade(observed, hasBackups)
+    : { found: observed, pending: undefined };
   const tables = tabulateStack(found, live, layout?.serviceRange);
   const announced = (knownValue(live)?.services ?? [])
     .filter(({ node }) => node !== undefined)
@@ -76,6 +84,7 @@ async function readStack(
   return {
     ...tables,
     reports: nameReportSubjects(tables.reports, state),
+    awaitsUpgrade: pending,
     returnedHosts,
     heldBackVms,
     pendingHostEdits: silent.length > 0 ? findPendingHostEdits(state, flags) : {},

@@ -45,7 +45,7 @@ export function findHostPathsInMemory(stack: ObservedStack, now: number): StackF
 
 /** Each worker with a system of ours reports, unless that is of an earlier release. */
 function findMissingWatch(
-  { vms, members }: ObservedStack,
+  { vms, members, awaitsUpgrade }: ObservedStack,
   report: MemberDiskReport,
   now: number,
 ): StackFinding[] {
@@ -54,6 +54,7 @@ function findMissingWatch(
   if (!member?.role.includes("worker") || member.isImported) return [];
   const isStale = knownRows(vms).some((one) => one.name === vm && one.stale && one.running);
   if (time === undefined && isStale) return [explainOldSystem(vm)];
+  if (time === undefined && awaitsUpgrade !== undefined) return [];
   return isDiskWatchSilent(report, now) ? [explainSilentWatch(vm)] : [];
 }
 

@@ -27,6 +27,7 @@ import {
 import { findUnreachableServices } from "./services";
 import { findStalls } from "./stalls";
 import { findDeletedClaims, findStuckDeletions } from "./terminating";
+import { findPendingUpgrade } from "./upgrade";
 
 type Finder = (stack: ObservedStack, now: number) => StackFinding[];
 
@@ -56,6 +57,7 @@ const FINDERS: readonly Finder[] = [
   findAbandonedDisks,
   findLeftovers,
   findPendingWork,
+  findPendingUpgrade,
 ];
 
 /** The worst findings come first. `now`: by this machine's clock. */

@@ -79,6 +79,8 @@ export interface ObservedStack {
   unfinished: Reading<UnfinishedWork[]>[];
   /** Only the program knows what the stack should have. */
   withoutSiteFile?: true | undefined;
+  /** Present if an earlier release has written the state: what differs only for that reason. */
+  awaitsUpgrade?: string[] | undefined;
 }
 
 export type UnfinishedWork = FaultAndRemedy & { object: string };

@@ -371,6 +371,8 @@ test("a worker that has run for an hour without a report has a fault, unless it 
   stack.apps?.diskReports?.push(reportOf("kw1", since(0.5)), reportOf("kw2", since(2)));
   const { text, isFine } = statusOf(stack);
   expect([isFine, text.match(/(?<=k0s-disk-watch of )\w+/g)]).toEqual([false, ["kw2"]]);
+  const beforeUpgrade = statusOf({ ...stack, awaitsUpgrade: [] });
+  expect(beforeUpgrade.findings).toMatchObject([{ severity: "note", object: "the upgrade" }]);
   for (const member of knownRows(stack.members)) set(member, { isImported: true });
   expect(statusOf(stack).findings).toEqual([]);
 });
