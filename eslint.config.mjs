@@ -32,6 +32,7 @@ const OPERATIONS = [
   "recover/cluster",
   "copies",
   "setup",
+  "setup/upgrade",
   "setup/backups",
   "setup/backups/k8up",
   "setup/doctor",

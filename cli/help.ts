@@ -31,6 +31,7 @@ const EXAMPLES: Readonly<Record<string, readonly string[]>> = {
   ],
   "guest-key": ["web", "web db --ssh"],
   validate: ["", "--site stacks/test.yaml --no-flake"],
+  upgrade: ["v0.19.0", "git+https://git.example.org/pulumi-microvm#v0.19.0"],
   "renew-hosts": [""],
   "renew-workflows": [""],
   doctor: ["", "--no-hosts"],

@@ -20,6 +20,9 @@ jobs:
         shard: [1, 2, 3, 4, 5, 6]
     steps:
       - uses: actions/checkout@v5
+        with:
+          # The scenario guides/upgrade compiles the last release.
+          fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
           node-version: 22

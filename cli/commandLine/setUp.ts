@@ -112,6 +112,18 @@ export function addCheckCommands(program: Command, { terminal, place, end }: Cli
 
 export function addRenewCommands(program: Command, { terminal, place, end }: CliContext): void {
   program
+    .command("upgrade")
+    .description("give this repository another release of pulumi-microvm, and print the next steps")
+    .argument(
+      "[release]",
+      "a tag or a commit, git+URL#TAG, or a file of npm pack; default: the release that runs",
+    )
+    .action(async (release: string | undefined) => {
+      const { upgradeCommand } = await import("../../operations/setup/upgrade.js");
+      end(await upgradeCommand(terminal, { directory: place().directory, release }));
+    });
+
+  program
     .command("renew-hosts")
     .description("update the modules in hosts/ to the versions in flake.lock")
     .action(async () => {
