@@ -4,8 +4,8 @@ import { knownValue } from "../../base/reading";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { observeClusterBackups } from "../../observation/data";
+import { beginClusterReads } from "../../observation/earlyReads";
 import { listHeldBackVms } from "../../observation/heldBackVms";
-import { isApiStopped } from "../../observation/stoppedCluster";
 import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
 import { canOpenClusterBackups } from "../stack/backupKeys";
@@ -43,9 +43,9 @@ async function readStack(
   state: StackState,
   flags: StackFlags,
 ): Promise<ObservedStack> {
-  // The API need not wait for the probes of the hosts.
-  const cluster = bindRecordedCluster(stackHosts.pool, state);
-  if (!isApiStopped(stackHosts)) cluster?.tryToken(stackHosts.context(state.prefix));
+  if (bindRecordedCluster(stackHosts.pool, state) !== undefined) {
+    beginClusterReads(stackHosts.context(state.prefix));
+  }
   let onMembers: (found: StackObservations) => void = () => undefined;
   const membersRead = new Promise<StackObservations>((resolve) => (onMembers = resolve));
   const observing = stackHosts.observe(flags.directory, onMembers);

@@ -12,9 +12,10 @@ import { readLockedInput } from "./lock";
 import type { Release } from "./release";
 import { REPEAT_UPGRADE, listChangedFiles, runUpgradeTool } from "./tools";
 
+const INPUT = /^[^#\n]*(?<![\w-])pulumi-microvm/;
+const URL_KEY = /(?:\.|\s*=\s*\{[^{}]*?(?<![\w.-]))url\s*=\s*/;
 /** The quoted address in `pulumi-microvm.url = "…"`, or in `pulumi-microvm = { url = "…"; }`. */
-const ADDRESS =
-  /(?<=^[^#\n]*(?<![\w-])pulumi-microvm(?:\.|\s*=\s*\{[^{}]*?(?<![\w.-]))url\s*=\s*)"[^"\n]*"/m;
+const ADDRESS = new RegExp(`(?<=${INPUT.source}${URL_KEY.source})"[^"\\n]*"`, "m");
 const OF_COPY = `path:./${VENDOR_DIRECTORY}`;
 
 export interface FlakeInputPlan {

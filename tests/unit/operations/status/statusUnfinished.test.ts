@@ -1,6 +1,7 @@
 /** `status` compares the stack with its site file and its last run. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { parse } from "yaml";
+import { packageVersion } from "../../../../base/version";
 import { sha256 } from "../../../../base/hash";
 import { StackHosts } from "../../../../operations/stack/stackHosts";
 import { loadSiteWithWarnings, siteFileDigest } from "../../../../site/load";
@@ -35,7 +36,7 @@ function record(own: ReturnType<typeof resource>[], more: object = {}): void {
   const hosts = JSON.stringify({ hv1: { address: "192.0.2.11", user: "root", hostKey: KEY } });
   const provider = { urn: `urn:pulumi:prod::site::${type}::prod`, type, inputs: { hosts } };
   loadSiteWithWarnings(FILE);
-  const outputs = { siteDigest: siteFileDigest(FILE) };
+  const outputs = { release: packageVersion(), siteDigest: siteFileDigest(FILE) };
   const site = { urn: "", type: "pulumi-microvm:components:Site", outputs };
   const deployment = { resources: [provider, site, ...own], ...more };
   writeFileSync(place("outputs"), JSON.stringify({ deployment }));
