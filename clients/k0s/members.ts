@@ -46,6 +46,8 @@ export interface ObservedMember {
   drainedHost?: string | undefined;
   /** Its hypervisor is in maintenance. The provider does not contact controllers there. */
   isInMaintenance?: boolean;
+  /** The login to a controller has failed, so its health is unknown. */
+  isSilent?: true;
   /** Its node takes no more pods. */
   isCordoned?: boolean;
   /** Its node takes only pods that tolerate these taints. Absent: it has none. */

@@ -40,6 +40,7 @@ import {
   listUnreadableHosts,
   collectPreviewWarnings,
   withoutEffectsOfDeadHosts,
+  withoutRepeatedErrors,
 } from "./problems";
 
 /** A failed preview has no hash, because it cannot be reviewed or applied. */
@@ -102,7 +103,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     unchanged: log.steps.filter((step) => !isChangeStep(step)).map(({ urn }) => urn),
   };
   const findings: PreviewFindings = {
-    model: redactTexts(withoutEffectsOfDeadHosts(model), reader),
+    model: redactTexts(withoutRepeatedErrors(withoutEffectsOfDeadHosts(model)), reader),
     questions,
     confirmation: confirmationOfPlan(log.steps, recording.notices),
     offHosts: blockingHosts(problems, notices.failures),

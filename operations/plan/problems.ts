@@ -8,7 +8,7 @@ import type { Notice } from "../../contract/notices";
 import type { EngineDiagnostic, PulumiLog } from "../pulumi/events";
 import { isResource } from "../pulumi/resources";
 import { isComponentUrn, isOwnUrn, isUserKubernetesUrn, urnLabel } from "../pulumi/urn";
-import type { PlanProblem, PreviewModel, UnreadHost } from "./model";
+import type { Drift, PlanProblem, PreviewModel, UnreadHost } from "./model";
 import type { RunNotices } from "./notices";
 import { valueText } from "./plan";
 
@@ -198,4 +198,15 @@ export function withoutEffectsOfDeadHosts(model: PreviewModel): PreviewModel {
         !follows(observed) && !(hidesApi && resource.startsWith("ClusterApi ")),
     ),
   };
+}
+
+/** An observed value can be the text of an error. If a warning has that, the drift refers to it. */
+export function withoutRepeatedErrors(model: PreviewModel): PreviewModel {
+  const isInWarning = ({ resource, observed }: Drift): boolean =>
+    observed.includes(": ") &&
+    model.warnings.some((one) => one.resource === resource && one.text.includes(observed));
+  const drift = model.drift.map((one) =>
+    isInWarning(one) ? { ...one, observed: "as in its warning" } : one,
+  );
+  return { ...model, drift };
 }

@@ -17,7 +17,8 @@ export class PlanKeeper {
       ...log,
       notice: (notice) => {
         if (KEPT.includes(notice.kind)) this.notices.push(notice);
-        log.notice(notice);
+        // Our commands have their own words for these.
+        if (notice.kind !== "explanation") log.notice(notice);
       },
     };
   }

@@ -29,6 +29,7 @@ export type Blocker =
   | { code: "downgrade"; name: string; from: string; to: string }
   | { code: "minor-skipped"; name: string; from: string; to: string }
   | ({ code: "no-quorum"; voters: number; healthy: number; needed: number } & DownMembers)
+  | { code: "unknown-quorum"; silent: string[] }
   | ({ code: "too-few-to-join"; voters: number; needed: number } & DownMembers)
   | ({ code: "unhealthy" } & DownMembers)
   | ({ code: "too-many-down"; maxUnavailable: number } & DownMembers)
@@ -215,6 +216,9 @@ function withoutQuorum(members: readonly ObservedMember[]): Blocker[] {
   const quorum = countEtcdVoters(members);
   if (hasQuorum(quorum)) return [];
   const down = etcdVoters(members).filter(({ isHealthy }) => !isHealthy);
+  if (down.length > 0 && down.every(({ isSilent }) => isSilent)) {
+    return [{ code: "unknown-quorum", silent: nameList(down) }];
+  }
   return [{ code: "no-quorum", ...quorum, needed: quorumSize(quorum.voters), ...asDown(down) }];
 }
 

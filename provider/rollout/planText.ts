@@ -186,6 +186,13 @@ export function blockerAndRemedy(reason: Blocker): FaultAndRemedy {
         remedy: `${ifBack}. ${LOST_CLUSTER_REMEDY}`,
       };
     }
+    case "unknown-quorum": {
+      const [first = "NAME"] = reason.silent;
+      return {
+        what: `the quorum of etcd is unknown: no login to ${list(reason.silent)}`,
+        remedy: `repeat the command, or look at the console: ${ownCommand(`logs ${first}`)}`,
+      };
+    }
     case "too-few-to-join": {
       const { voters, needed, down } = reason;
       const them = down.length === 1 ? "it" : "them";

@@ -177,6 +177,7 @@ export function observedClusterMembers(
         ...(listed?.missingDuties && { missingDuties: listed.missingDuties }),
         ...(listed?.drainedHost !== undefined && { drainedHost: listed.drainedHost }),
         ...(absence === "not contacted" && !isForgotten && { isInMaintenance: true }),
+        ...(absence === "silent" && { isSilent: true }),
         hasLostData: k0s !== undefined && !k0s.hasData,
         ...(isForgotten && { isForgotten }),
         runs: runsOf(seen, wanted.members[name], recorded[name], answers),
@@ -365,6 +366,8 @@ function interruptionOf({ steps }: RolloutPlan): string {
 function unreadOf({ controllers, workers }: ClusterView): string {
   if (workers !== undefined) return "";
   const causes = controllers.flatMap((seen) => {
+    // A warning of the cluster has the cause.
+    if (seen.absence === "silent") return [`no login to ${seen.name}`];
     const why = whyApiIsDown(seen);
     return why === undefined ? [] : [`${seen.name}: ${why}`];
   });

@@ -24,6 +24,20 @@ test("an unreachable host is one problem of its Hypervisor, and no warning", () 
   expect(model.warnings).toEqual([]);
 });
 
+test("the drift of a cluster does not repeat the cause in its warning", () => {
+  const cause = "kc1: timed out while waiting for an SSH server's greeting";
+  const { model } = build([
+    refresh("K0sCluster", "cluster", {
+      oldOutputs: { unavailable: {} },
+      newOutputs: { unavailable: { kc1: cause } },
+    }),
+    said("warning", `its disks were not read: ${cause}`, urnOf("K0sCluster", "cluster")),
+    END,
+  ]);
+  expect(model.drift).toHaveLength(1);
+  expect(JSON.stringify(model).split(cause)).toHaveLength(2);
+});
+
 test("a host in maintenance and a fault of Check are one problem each, in any order", () => {
   const closed = { cause: "maintenance", what: "hv2 is in maintenance" };
   const notices = [notice("Volume", "a", closed), notice("NixClosure", "a", closed)].join("\n");

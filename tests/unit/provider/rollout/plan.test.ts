@@ -58,6 +58,17 @@ test("from nothing: one founds, controllers join one at a time, workers side by 
   ]);
 });
 
+test("a failed login to the controller blocks a step, and is no reason for a restore", () => {
+  const members = observed("kc1- kw1").map((one): ObservedMember =>
+    one.isHealthy ? one : { ...one, isSilent: true },
+  );
+  expect(lines(wish("kc1 kw1 kw2"), members)).toEqual([
+    "1. blocked: kw2 joins",
+    "   the quorum of etcd is unknown: no login to kc1; repeat the command, or look at the " +
+      "console: pulumi-microvm logs kc1",
+  ]);
+});
+
 describe("founding", () => {
   test("a retry uses the controller that was recorded", () => {
     expect(moves(wish("kc1 kc2", OLD, { founder: "kc2" }))).toEqual(["found kc2", "join kc1"]);
