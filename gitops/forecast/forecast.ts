@@ -92,6 +92,8 @@ export async function forecast(
 ): Promise<FluxForecast> {
   const { isPushed } = delivery;
   const live = new LiveCluster(api ?? NO_CLUSTER);
+  // With another Flux, there may be nothing to forecast.
+  if (delivery.managesFlux) readAhead(live);
   const all = (await live.list(KUSTOMIZATION, "whole")).filter((one) => !isForOtherCluster(one));
   const running = new Map(all.map((one) => [labelOf(one), one]));
   const versions = await buildTreeVersions(reading, live, running, delivery);
@@ -99,8 +101,7 @@ export async function forecast(
     const warnings = running.size === 0 ? await refWarningsBeforeFlux(reading) : [];
     return { ...(await forecastWithoutCommit(reading, api, isPushed)), warnings };
   }
-  // Later steps need these two lists, which the cluster can send beside the dry runs.
-  void Promise.allSettled([live.list(PVC_KIND, "metadata"), listOwedData(live.objects)]);
+  readAhead(live);
   const draft = new FluxDraft(live, running, versions);
   if (api === undefined) draft.unread.push(NO_CLUSTER_YET_NOTE);
   // First the Kustomizations of the tree, then those outside it that remain after its deletions.
@@ -146,6 +147,11 @@ export async function forecast(
     warnings: draft.warnings.map(mask),
     refusal: refusal && mask(refusal),
   };
+}
+
+/** Asks for the lists that the last steps always need. Those steps report a failure. */
+function readAhead(live: LiveCluster): void {
+  void Promise.allSettled([live.list(PVC_KIND, "metadata"), listOwedData(live.objects)]);
 }
 
 /** The forecast if Flux gets nothing new. An earlier run can have left a rename open. */
