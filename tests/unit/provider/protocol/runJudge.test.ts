@@ -1,0 +1,136 @@
+/** A plain `pulumi up` fails exactly where our `up` does. The cluster is in memory. */
+import { localConfigSchema } from "../../../../base/configSchema";
+import { silentLog } from "../../../../base/log";
+import { revealSecrets } from "../../../../base/wire";
+import { ClusterClient } from "../../../../clients/k0s/access";
+import { importMarkedText } from "../../../../contract/commands";
+import { judgeResponseSchema } from "../../../../contract/runJudge";
+import { HostPool } from "../../../../provider/lifecycle/pool";
+import { RunJudge } from "../../../../provider/protocol/runJudge";
+import { DEPLOYMENTS, PODS, READY, pod, workload } from "../../clients/apps/objects";
+import { WAITING, waitingPod, webWithImage } from "../../clients/apps/stuckPods";
+import { CLAIMS, WEB_APP, healthySite } from "../../operations/ending/site";
+
+let site: ReturnType<typeof healthySite>;
+beforeEach(() => {
+  jest.useFakeTimers();
+  site = healthySite();
+});
+afterEach(() => {
+  jest.useRealTimers();
+  jest.restoreAllMocks();
+});
+
+const urnOf = (type: string) => `urn:pulumi:prod::site::microvm:index:${type}::x`;
+
+async function beginRun(workers: object = {}) {
+  const members = { kc1: { host: "hv1", role: "controller" }, ...workers };
+  const local = localConfigSchema.parse({ hosts: {}, agent: false });
+  const pool = new HostPool({ ...local, cluster: { name: "prod", members } });
+  const warning = jest.fn();
+  const judge = new RunJudge(pool, { ...silentLog, warning }, site.aborted.signal);
+  const ask = async (request: object): Promise<string | undefined> => {
+    const { answer } = revealSecrets(await judge.invoke({ question: JSON.stringify(request) }));
+    const { failure } = judgeResponseSchema.parse(JSON.parse(String(answer)));
+    return failure && importMarkedText(failure);
+  };
+  await ask({ step: "begin", urn: urnOf("Site"), isFounded: true });
+  return {
+    judge,
+    ask,
+    warning,
+    change: (work: () => void) => judge.change(urnOf("MicroVm"), {}, () => Promise.resolve(work())),
+    /** `seconds`: how long the verdict may take on the fake clock. */
+    async end(seconds = 310) {
+      const verdict = ask({ step: "end" });
+      await jest.advanceTimersByTimeAsync(seconds * 1000);
+      return Promise.race([verdict, Promise.resolve("still waiting")]);
+    },
+  };
+}
+
+function mistypeImage(): void {
+  site.list(DEPLOYMENTS, webWithImage("web:2"));
+  site.list(PODS, waitingPod(WAITING.noTag));
+}
+function losePod(): void {
+  site.list(DEPLOYMENTS, workload("web"));
+  site.list(PODS);
+}
+function mend(): void {
+  site.list(DEPLOYMENTS, WEB_APP);
+  site.list(PODS, pod("web", READY));
+}
+const nothing = () => undefined;
+const loseClaim = () => site.list(CLAIMS);
+
+test.each([
+  ["an app that loses its pod", nothing, losePod, true],
+  ["a mistyped image", nothing, mistypeImage, true],
+  ["a PVC that is gone", nothing, loseClaim, true],
+  ["a harmless change", nothing, nothing, false],
+  ["a fault that was there before", mistypeImage, nothing, false],
+  ["a repair", mistypeImage, mend, false],
+])("GUARD: both kinds of up agree on %s", async (_, prepare, change, fails) => {
+  prepare();
+  expect((await site.around(change)).code).toBe(fails ? 5 : 0);
+  site = healthySite();
+  prepare();
+  const run = await beginRun();
+  await run.change(change);
+  expect(await run.end()).toEqual(fails ? expect.stringContaining("site worse") : undefined);
+});
+
+test("a mistyped image ends the wait within 30 s, and is named once", async () => {
+  const run = await beginRun();
+  await run.change(mistypeImage);
+  const failure = await run.end(30);
+  expect(failure?.match(/web:2.*\n.*/g)).toEqual([
+    "web:2 does not exist\n    Correct the name or the tag of the image, or push it.",
+  ]);
+  expect(run.warning).not.toHaveBeenCalled();
+});
+
+test("an app keeps its time while its registry is down", async () => {
+  const run = await beginRun();
+  await run.change(() => {
+    mistypeImage();
+    site.list(PODS, waitingPod(WAITING.registryDown));
+  });
+  setTimeout(mend, 200_000);
+  expect(await run.end()).toBeUndefined();
+});
+
+test("a run without changes sends no request", async () => {
+  losePod();
+  expect(await (await beginRun()).end(0)).toBeUndefined();
+  expect(site.api.requests).toEqual([]);
+});
+
+test("a new variable of Flux is judged, although no resource of ours changes", async () => {
+  const run = await beginRun();
+  const losses = [{ object: "PersistentVolumeClaim shop/data", why: "" }];
+  await run.ask({ step: "flux", plan: { isPushed: true, losses, kustomizations: [], unread: [] } });
+  mistypeImage();
+  loseClaim();
+  const failure = await run.end();
+  expect(failure).toContain("Deployment shop/web");
+  expect(failure).not.toContain("shop/data");
+});
+
+test("an app that cannot leave a stopped worker is no failure", async () => {
+  jest.spyOn(ClusterClient.prototype, "observe").mockResolvedValue({ nodes: new Map() });
+  site.list(PODS, pod("web", READY, { nodeName: "kw1" }));
+  const run = await beginRun({ kw1: { host: "hv1", role: "worker", running: false } });
+  await run.change(losePod);
+  expect(await run.end(0)).toBeUndefined();
+  expect(run.warning).toHaveBeenCalledWith(urnOf("Site"), expect.stringContaining("shop/web"));
+});
+
+test("the removal of a member, which follows the end of the program, is judged too", async () => {
+  const { judge } = await beginRun();
+  const removal = judge.remove(urnOf("K0sNode"), { name: "kw2" }, () => Promise.resolve(losePod()));
+  const failed = expect(removal).rejects.toThrow(/site worse:\n {2}Deployment shop\/web/);
+  await jest.advanceTimersByTimeAsync(310_000);
+  await failed;
+});
