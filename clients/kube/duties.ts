@@ -10,6 +10,7 @@ import { isConditionTrue } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import type { KubeNode } from "./objects";
 import { podsApiPath } from "./podPaths";
+import { withSharedLists } from "./sharedLists";
 
 /**
  * Annotation with the duties that worked before a change. It stays until they work again, so a
@@ -101,13 +102,14 @@ export function recordedNodeDuties({ annotations }: KubeNode): NodeDuty[] {
 /** Adds the recorded duties that do not work. Without a record, this sends no request. */
 export async function withMissingDuties(objects: ObjectApi, node: KubeNode): Promise<KubeNode> {
   const recorded = node.isReady ? recordedNodeDuties(node) : [];
-  const missing = await Promise.all(
-    recorded.map(async (one) => ((await isMissing(objects, node, one)) ? [dutyTitle(one)] : [])),
-  );
-  if (missing.flat().length === 0 && recorded.some(isPodNetwork)) {
-    missing.push(await pendingNetworkProbe(objects, node.name));
-  }
-  return missing.flat().length === 0 ? node : { ...node, missingDuties: missing.flat() };
+  const shared = withSharedLists(objects);
+  const [areMissing, probe] = await Promise.all([
+    Promise.all(recorded.map((one) => isMissing(shared, node, one))),
+    recorded.some(isPodNetwork) ? pendingNetworkProbe(objects, node.name) : [],
+  ]);
+  const missing = recorded.filter((_, index) => areMissing[index]).map(dutyTitle);
+  const missingDuties = missing.length > 0 ? missing : probe;
+  return missingDuties.length === 0 ? node : { ...node, missingDuties };
 }
 
 const workload = z.object({
@@ -118,17 +120,21 @@ const workload = z.object({
 async function isMissing(objects: ObjectApi, node: KubeNode, before: NodeDuty): Promise<boolean> {
   const { kind, namespace, name } = before;
   const path = `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/${name}`;
-  const found = await objects.get(path);
+  // A daemon of Ceph whose data is on a claim may have moved to another node.
+  const [found, ofNode] = await Promise.all([
+    objects.get(path),
+    kind === "DaemonSet" ? objects.list(podsApiPath(namespace), onNode(node)) : undefined,
+  ]);
   // Rook has replaced the monitor, or somebody has removed the OSD.
   if (found === undefined) return false;
   const { replicas, selector } = workload.parse(found.spec);
   if (replicas === 0) return false;
-  const labels = Object.entries(selector.matchLabels).map((label) => label.join("="));
-  const pods = await objects.list(podsApiPath(namespace), {
-    labelSelector: labels.join(),
-    // A daemon of Ceph whose data is on a claim may have moved to another node.
-    ...(kind === "DaemonSet" && onNode(node)),
-  });
+  const labels = Object.entries(selector.matchLabels);
+  const labelSelector = labels.map((label) => label.join("=")).join();
+  const pods =
+    ofNode?.filter(({ metadata }) =>
+      labels.every(([key, text]) => metadata.labels[key] === text),
+    ) ?? (await objects.list(podsApiPath(namespace), { labelSelector }));
   // After a reboot, a pod keeps its old status until the kubelet reports again.
   const isCurrent = (now: NodeDuty): boolean =>
     now.bootId === before.bootId || now.started !== before.started;

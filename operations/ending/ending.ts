@@ -45,8 +45,9 @@ interface EndedRun extends RunObservations {
 /** Checks the site, prints the result, and returns the exit code. */
 export async function endCommand(site: OpenSite, ending: Ending): Promise<ExitCode> {
   // Another run need not wait for these apps.
-  await site.hosts.pool.clusterLock.release();
-  return judgeSite(await awaitSite(site, ending));
+  const released = site.hosts.pool.clusterLock.release();
+  const [awaited] = await Promise.all([awaitSite(site, ending), released]);
+  return judgeSite(awaited);
 }
 
 /** The same for a command that has no connections. `complete` can use them, and adds its part. */

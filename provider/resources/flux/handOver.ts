@@ -140,11 +140,11 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
     applying,
     completeRenames(call, wanted.renames, applying),
   ]).finally(() => either.abort());
-  // The commit may have added CRDs of Flux.
-  await guardFromPruning(fluxKubeApi(context), wanted.namespace);
   const [{ writers }] = await Promise.all([
     observeFluxBootstrap(within(context, LOOK_SECONDS), wanted),
     reportFluxAfterUp(context, held),
+    // The commit may have added CRDs of Flux.
+    guardFromPruning(fluxKubeApi(context), wanted.namespace),
   ]);
   const state = reached(context, wanted, objects);
   return { ...state, writers: { ...state.writers, ...writers } };
