@@ -1,6 +1,6 @@
 /**
- * The provider's function with which the program has a plain `pulumi up` judged. Its argument and its
- * result are as in askCluster.ts. Pure.
+ * The provider's function with which the program has a plain `pulumi up` judged. Its argument and
+ * its result are as in askCluster.ts. Pure.
  */
 import { z } from "zod";
 import { fluxPlanSchema } from "./fluxPlan";

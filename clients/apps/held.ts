@@ -2,8 +2,8 @@
  * Finds the objects of Flux that cannot become ready, because they wait for a stuck pod.
  *
  * For example, the HelmRelease shop waits for the Deployment web, whose image does not exist. The
- * Kustomization apps waits for that release, and the Kustomization extras depends on apps. All three
- * are held. An object that has not reached the newest commit is not: that commit may be the repair.
+ * Kustomization apps waits for that release, and the Kustomization extras depends on apps. All
+ * three are held. An object that lacks the newest commit is not: that commit may be the repair.
  */
 import { z } from "zod";
 import { dependenciesOf, isAtHealthCheck } from "../flux/health";

@@ -3,8 +3,8 @@
  *
  * For example, one of 600 Deployments is not ready. A look at the whole cluster finds it. Then only
  * this Deployment and its pods are read, with a growing pause, until it is ready or its time is
- * over. The result always comes from a new look at the whole cluster. Nothing that needs a stuck pod
- * is awaited.
+ * over. The result always comes from a new look at the whole cluster. Nothing that needs a stuck
+ * pod is awaited.
  */
 import { pause } from "../../base/wait";
 import { isStillUnapplied, listUnappliedChanges } from "../../clients/apps/changed";

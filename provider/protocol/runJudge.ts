@@ -2,8 +2,8 @@
  * Asks observation/judge whether a plain `pulumi up` has made the site worse.
  *
  * The baseline is read before the first change, so a run without changes costs no request. The
- * program asks for the verdict at its end. The engine deletes after that, so the removal of a member
- * is judged again. No verdict is recorded: for the next run, the fault was there before.
+ * program asks for the verdict at its end. The engine deletes after that, so the removal of a
+ * member is judged again. No verdict is recorded: for the next run, the fault was there before.
  */
 import { z } from "zod";
 import { vmHostName } from "../../base/clusterConfig";

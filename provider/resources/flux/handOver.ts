@@ -109,8 +109,8 @@ const rootTitle = ({ namespace, kustomization }: Inputs): string =>
   `Kustomization ${namespace}/${kustomization}`;
 
 /**
- * Waits until Flux has applied the revision. Returns the source and the root Kustomization, and what
- * stuck pods hold up.
+ * Waits until Flux has applied the revision. Returns the source and the root Kustomization, and
+ * what stuck pods hold up.
  */
 async function awaitFlux(context: Context, wanted: Inputs): Promise<[SyncObjects, HeldObjects]> {
   const cluster = context.pool.cluster();

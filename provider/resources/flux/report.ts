@@ -134,8 +134,8 @@ function differenceOf(
 }
 
 /**
- * Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. It leaves
- * out `held`, because the judge of the run reports the stuck pods.
+ * Reports at the end of an `up` what is solved, what fails, and which Helm releases go on. It
+ * leaves out `held`, because the judge of the run reports the stuck pods.
  */
 export async function reportFluxAfterUp(context: Context, held: HeldObjects): Promise<void> {
   const { log, urn, pool } = context;
