@@ -30,9 +30,9 @@ test("what only the new release wants is a note", () => {
 
 test("drift stays a fault, also on the same resource", () => {
   expect(judge(drifted("Volume", ["identity", "ownership"]))).toEqual(["fault", "note"]);
-  expect(judge(drifted("Volume", ["identity"], { identity: "a" }))).toEqual(["fault"]);
-  expect(judge(drifted("Backups", ["pending"]))).toEqual(["fault"]);
-  expect(judge(FILES, false)).toEqual(["fault"]);
+  expect(judge(drifted("Volume", ["identity"], { identity: "a" }))).toEqual(["fault", "note"]);
+  expect(judge(drifted("Backups", ["pending"]))).toEqual(["fault", "note"]);
+  expect(judge(FILES, false)).toEqual(["fault", "note"]);
 });
 
 test.each([
