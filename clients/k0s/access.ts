@@ -108,7 +108,7 @@ export class ClusterClient {
   }
 
   /** Begins the one attempt with the kubeconfig's token, unless the certificate has been read. */
-  tryToken(call: Limits): void {
+  private tryToken(call: Limits): void {
     if (this.token === undefined || this.byToken !== undefined || this.hasIdentity) return;
     const session = (this.byToken = this.connect(this.token, this.controllers()[0]?.[0]));
     const check = async ([first]: ApiConnection[]): Promise<void> => {
