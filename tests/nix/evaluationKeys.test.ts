@@ -154,7 +154,8 @@ describe("the template", () => {
     addMemory("kw1");
     repository.write("README.md", "edited");
     expect(await evaluated()).toEqual(["kw1"]);
-    repository.replace("vendor/pulumi-microvm/nixos/lib/site.nix", "machine.memoryMiB", "512");
+    // An edit of the modules themselves is refused: ownModules.test.ts.
+    repository.replace("vendor/pulumi-microvm/flake.nix", "outputs = _:", "outputs = inputs:");
     expect(await evaluated()).toEqual(ALL);
   });
 

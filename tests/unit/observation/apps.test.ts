@@ -1,4 +1,5 @@
 /** The reads of apps, claims and backups: one that fails hides no other, and none is per app. */
+import { ProviderError } from "../../../base/errors";
 import { asRead } from "../../../base/reading";
 import { readAppsStatus } from "../../../observation/apps";
 import type { AppsDepth } from "../../../observation/apps";
@@ -39,6 +40,7 @@ const localVolume = (name: string, phase: string, claim = name) =>
 async function read(
   { count = 1, broken = "none", hasPods = true, phase = "Bound", atLogin = UNCHANGED },
   depth?: AppsDepth,
+  listSnapshotsHere?: () => Promise<never[]>,
 ) {
   const names = Array.from({ length: count }, (_, index) => `app${index}`);
   const waiting = (claimName: string) =>
@@ -81,7 +83,7 @@ async function read(
   };
   const pool = { cluster: () => cluster, names: () => [], closed: () => undefined, config: {} };
   const { signal } = new AbortController();
-  const apps = await readAppsStatus({ pool, signal, deadline: Infinity }, depth);
+  const apps = await readAppsStatus({ pool, signal, deadline: Infinity, listSnapshotsHere }, depth);
   const faults = statusOf({ apps }).findings.filter(({ severity }) => severity === "fault");
   const cost = { requests: api.requests.length, logins: findPaths.mock.calls.length };
   const deadlines = cluster.objects.mock.calls.map(([limits]) => limits.deadline);
@@ -90,6 +92,15 @@ async function read(
 
 const DATA = "data of shop/app0";
 const BACKUP = "backups of shop/db";
+
+test("before an upgrade brings the agent, this machine lists the backups, only then", async () => {
+  const here = () => Promise.resolve([]);
+  const noAgent = new ProviderError("foreign", "kw1 does not have the agent of the backups");
+  jest.mocked(listBucketSnapshots).mockRejectedValueOnce(noAgent).mockRejectedValueOnce(noAgent);
+  expect((await read({}, undefined, here)).faults).toEqual([DATA, BACKUP]);
+  expect((await read({})).faults).toEqual(["the bucket", DATA]);
+  expect((await read({ broken: "bucket" }, undefined, here)).faults).toEqual(["the bucket", DATA]);
+});
 
 test.each([
   ["none", [DATA, BACKUP]],
