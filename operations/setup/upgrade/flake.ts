@@ -10,7 +10,7 @@ import { ownDependencySpec } from "../init/pin";
 import { VENDOR_DIRECTORY, writeAtomically } from "../init/repository";
 import { readLockedInput } from "./lock";
 import type { Release } from "./release";
-import { REPEAT_UPGRADE, listChangedFiles, runUpgradeTool } from "./tools";
+import { REPEAT_UPGRADE, listChangedFiles, runUpgradeTool } from "./programs";
 
 const INPUT = /^[^#\n]*(?<![\w-])pulumi-microvm/;
 const URL_KEY = /(?:\.|\s*=\s*\{[^{}]*?(?<![\w.-]))url\s*=\s*/;

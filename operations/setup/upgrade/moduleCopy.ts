@@ -12,7 +12,7 @@ import type { RepoFiles } from "../init/pin";
 import { VENDORED_TARBALL, VENDOR_DIRECTORY, writeAtomically } from "../init/repository";
 import { listOwnHostPins } from "./hostPins";
 import { installedPackageRoot } from "./release";
-import { readBytes, trackInGit } from "./tools";
+import { readBytes, trackInGit } from "./programs";
 
 const MAX_NAMES = 4;
 

@@ -8,7 +8,7 @@ import { compareVersions } from "../../../base/version";
 import { packSelf } from "../init/pin";
 import { VENDORED_TARBALL, templateDir, writeAtomically } from "../init/repository";
 import type { Release } from "./release";
-import { listChangedFiles, runUpgradeTool, trackInGit } from "./tools";
+import { listChangedFiles, runUpgradeTool, trackInGit } from "./programs";
 
 const SDK = "@pulumi/pulumi";
 const manifest = z.object({ dependencies: z.object({ [SDK]: z.string() }) });

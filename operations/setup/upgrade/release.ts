@@ -11,7 +11,7 @@ import { failUsage } from "../../terminal/errors";
 import { installedGitPin, ownDependencySpec } from "../init/pin";
 import type { GitPin } from "../init/pin";
 import { readLockedInput } from "./lock";
-import { runUpgradeTool } from "./tools";
+import { runUpgradeTool } from "./programs";
 
 const NAME = "pulumi-microvm";
 const FORMS = "Name a tag or a commit, git+URL#TAG, or the file that npm pack has made.";
