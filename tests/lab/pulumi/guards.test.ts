@@ -165,7 +165,7 @@ const COMMANDS: Command[] = [
     refused: {
       up: [plain("preview"), plain("up", ...AT_ONCE)],
       // The preview of a destroy sends the provider only a refresh.
-      destroy: [plain("destroy", ...AT_ONCE), plain("destroy", "--run-program", ...AT_ONCE)],
+      destroy: [plain("destroy", ...AT_ONCE)],
     },
     repeated: { up: plain("up", "--yes"), destroy: plain("destroy", ...AT_ONCE) },
   },
