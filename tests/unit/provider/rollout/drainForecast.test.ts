@@ -130,7 +130,8 @@ test("a budget that was not counted since an eviction is not blamed", () => {
 
 const OPERATED = budget({ healthy: 1, needed: 1, expected: 1, isOperated: true });
 const RESTORES = "An operator restores default/web, so change it in the object that owns it.";
-const DELETE = expect.stringMatching(/kubectl delete pod -n default web-1$/) as string;
+const DELETE =
+  "If the app may stop, delete its pod while the drain waits: kubectl delete pod -n default web-1";
 
 test.each<[string, Changes, string[]]>([
   ["its only pod", {}, [RESTORES, DELETE]],
