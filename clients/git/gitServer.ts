@@ -82,8 +82,8 @@ export class GitServer {
 
   /**
    * Creates the repository if it does not exist, and an organization as its owner. Throws if the
-   * organization belongs to somebody else. `isPublic` also opens a repository that exists. `isSeen`:
-   * the caller has just read its branches.
+   * organization belongs to somebody else. `isPublic` also opens a repository that exists.
+   * `isSeen`: the caller has just read its branches.
    */
   async ensureRepository(
     repository: GitRepoName,
