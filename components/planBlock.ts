@@ -3,7 +3,7 @@
  *
  *     cluster lab:
  *       1. kw2 changes (hardware)
- *          restarts: the hardware changes (memory 4GiB -> 8GiB); drained first
+ *          kw2: restarts: the hardware changes (memory 4GiB -> 8GiB); drained first
  *     app stops shop/db: while kw2 restarts (a local volume)
  *     Flux makes these changes after the push:
  *       ...
@@ -77,7 +77,7 @@ function machineLines({ urn, text }: Notice<"explanation">): MachineLine[] {
   const withoutName = first.startsWith(`${name}: `) ? first.slice(name.length + 2) : first;
   const subject = vm ?? `${type.split(":").pop() ?? ""} ${name}`;
   return [
-    { vm, text: `${subject}: ${withoutName}`, withoutName },
+    { vm, text: `${subject}: ${withoutName}` },
     ...others.map((line) => ({ vm, text: `  ${line}` })),
   ];
 }

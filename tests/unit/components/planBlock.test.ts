@@ -74,9 +74,9 @@ test("one block has the lost data, the VMs, the apps and Flux", () => {
     "data lost: Flux deletes PersistentVolumeClaim shop/old (it is pruned)",
     "cluster lab:",
     "  1. kw3 joins",
-    "     a new VM on hv1",
+    "     kw3: a new VM on hv1",
     "  2. kw2 changes (hardware)",
-    "     restarts: the hardware changes",
+    "     kw2: restarts: the hardware changes",
     "GitSeed gitops: up will push c3082b7320f3",
     "app stops shop/db: while kw2 restarts",
     "app restarts shop/web: Flux changes the pod template",
@@ -92,7 +92,7 @@ test("with --target, it has neither the push nor the steps of other members", ()
   expect(blockOf(["K0sCluster cluster", "K0sNode kw2"])).toEqual([
     "cluster lab:",
     "  1. kw2 changes (hardware)",
-    "     restarts: the hardware changes",
+    "     kw2: restarts: the hardware changes",
     "app stops shop/db: while kw2 restarts",
   ]);
 });
