@@ -76,7 +76,8 @@ export async function reportMemberOutages(
   name: string,
   isStop: boolean,
 ): Promise<void> {
-  if (reported.get(context.pool)?.includes(name) === true || isApiStopped(context)) return;
+  if (context.pool.config.cluster === undefined || isApiStopped(context)) return;
+  if (reported.get(context.pool)?.includes(name) === true) return;
   const members = await context.pool
     .cluster()
     .members(within(context, ANSWER_SECONDS))

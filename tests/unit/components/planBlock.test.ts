@@ -1,4 +1,5 @@
 /** The plan of a plain `pulumi preview`, from the notices that the provider has kept. */
+import { z } from "zod";
 import { silentLog } from "../../../base/log";
 import { buildPlanBlock } from "../../../components/planBlock";
 import type { FluxPlan } from "../../../contract/fluxPlan";
@@ -64,7 +65,7 @@ function blockOf(resources: readonly string[]): string[] {
   const targeted = resources.map(urnOf);
   for (const urn of targeted) keeper.addTarget(urn);
   for (const notice of NOTICES) if (targeted.includes(notice.urn)) log.notice(notice);
-  const plan = providerPlanSchema.parse(JSON.parse(keeper.take()["answer"] as string));
+  const plan = providerPlanSchema.parse(JSON.parse(z.string().parse(keeper.take()["answer"])));
   const { losses, effects } = buildPlanBlock(plan, [FLUX]);
   return [...losses, ...effects];
 }

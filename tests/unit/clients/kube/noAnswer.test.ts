@@ -1,7 +1,6 @@
 /** If no controller answers, the remedy depends on why. */
 import { ProviderError } from "../../../../base/errors";
 import { LiveObjectInventory } from "../../../../clients/helm/inventory";
-import type { Manifest } from "../../../../clients/helm/manifests";
 import { ApiFailure, noControllerError } from "../../../../clients/kube/failure";
 
 const remedyOf = (...errors: unknown[]) => noControllerError("prod", ["c1: closed"], errors).remedy;
@@ -42,10 +41,14 @@ test("a login that times out is no sign of lost data", () => {
 
 test("a silent cluster is one failure, and no fault of the kind that was read", async () => {
   const call = { deadline: Infinity, signal: new AbortController().signal };
-  const manifest = { apiVersion: "apps/v1", kind: "Deployment", name: "a" } as Manifest;
+  const manifest = { apiVersion: "apps/v1", kind: "Deployment", namespace: "a", name: "a" };
   const compareAfter = (cause: Error) => {
     const request = () => Promise.reject(noControllerError("prod", ["c1: failed"], [cause]));
-    return new LiveObjectInventory({ request }).compare(call, [manifest], "a=b");
+    return new LiveObjectInventory({ request }).compare(
+      call,
+      [{ ...manifest, content: {} }],
+      "a=b",
+    );
   };
   await expect(compareAfter(new ProviderError("deadline", "c1: timed out"))).rejects.toThrow(
     "no controller of the cluster answers",

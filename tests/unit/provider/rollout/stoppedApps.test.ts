@@ -137,7 +137,7 @@ test("an app stops with its last pod, if an earlier step has stopped the other",
 test.each([
   [[], []],
   [["gpu=yes:NoSchedule"], ["shop/web meanwhile (no other worker takes it)"]],
-])("a worker that joins with the taints %j", async (kw4, expected) => {
+])("a worker that joins with the taints %j", (kw4, expected) => {
   const placement = {
     pods: [parseKubeObject(pod("web", READY, { nodeName }))],
     volumes: [],
