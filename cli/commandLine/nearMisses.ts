@@ -9,7 +9,7 @@ const DATA_HELP = "backup --help";
 /** Our command -> what other tools call it. */
 const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   init: ["new", "create", "setup"],
-  up: ["deploy", "upgrade", "update", "install", "start", "switch"],
+  up: ["deploy", "update", "install", "start", "switch"],
   preview: ["plan", "diff", "dry-run"],
   validate: ["check", "lint"],
   drift: ["refresh"],

@@ -11,7 +11,7 @@ const parse = (line: string): Promise<void> => parseCommandLine(line.split(" "))
 test.each([
   ["deploy", "up"],
   ["delpoy --yes", "up"],
-  ["-s prod upgrade", "up"],
+  ["-s prod update", "up"],
   ["plan", "preview"],
   ["up --dry-run", "preview"],
   ["apply --check", "preview"],
