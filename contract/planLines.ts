@@ -13,7 +13,7 @@ export interface MachineLine {
   withoutName?: string | undefined;
 }
 
-export interface PlannedEffects {
+export interface EffectsToShow {
   machines: readonly MachineLine[];
   cluster?: ClusterPlan | undefined;
   unreachableServices?: readonly ServiceOutage[] | undefined;
@@ -28,7 +28,7 @@ export interface PlanStyle {
 }
 
 /** Each member below its last step of the cluster, then the other machines, then the outages. */
-export function plannedEffectLines(effects: PlannedEffects, style: PlanStyle): string[] {
+export function plannedEffectLines(effects: EffectsToShow, style: PlanStyle): string[] {
   const { machines, cluster, unreachableServices = [], stoppedApps = [] } = effects;
   const stepOf = ({ vm }: MachineLine): ClusterStep | undefined =>
     cluster?.steps.findLast(({ names }) => vm !== undefined && names.includes(vm));
