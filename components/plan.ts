@@ -4,6 +4,7 @@
  */
 import { errorText } from "../contract/errors";
 import type { FluxPlan } from "../contract/fluxPlan";
+import { fluxDataLossLines } from "../contract/fluxPlanText";
 import { NOTICES_FILE_ENV } from "../contract/notices";
 import { READ_PLAN_TOKEN, providerPlanSchema } from "../contract/readPlan";
 import type { ProviderPlan } from "../contract/readPlan";
@@ -16,14 +17,22 @@ import { expectedResources } from "./sdk/unfinished";
 
 const fluxPlans: FluxPlan[] = [];
 
-/** Call it before the resource that gives the commit to Flux is registered. */
-export function addFluxPlan(plan: FluxPlan): void {
+const isOwnCommand = (): boolean => (process.env[NOTICES_FILE_ENV] ?? "") !== "";
+
+/**
+ * Call it before the resource that gives the commit to Flux is registered. An update names the
+ * losses at once: it may have had no preview, and may fail after the push.
+ */
+export async function addFluxPlan(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   fluxPlans.push(plan);
+  const losses = fluxDataLossLines(plan);
+  if (pulumi.isDryRun() || isOwnCommand() || losses.length === 0) return;
+  await pulumi.log.warn(losses.join("\n"), parent);
 }
 
 /** Call it when the site has constructed all its resources. */
 export function printPlanAtEnd(site: pulumi.Resource, provider: pulumi.ProviderResource): void {
-  if ((process.env[NOTICES_FILE_ENV] ?? "") !== "") return;
+  if (!pulumi.isDryRun() || isOwnCommand()) return;
   void awaitRegistrations(expectedResources())
     .then(() => printPlan(site, provider))
     .catch((error: unknown) => pulumi.log.warn(`the plan is not shown: ${errorText(error)}`));
@@ -31,10 +40,8 @@ export function printPlanAtEnd(site: pulumi.Resource, provider: pulumi.ProviderR
 
 async function printPlan(site: pulumi.Resource, provider: pulumi.ProviderResource): Promise<void> {
   const flux = fluxPlans.splice(0);
-  if (!pulumi.isDryRun() && flux.length === 0) return;
   const { losses, effects } = buildPlanBlock(await readProviderPlan(provider), flux);
-  // An update repeats only the losses: with `--skip-preview`, nothing else names them.
-  const lines = pulumi.isDryRun() ? [...losses, ...effects] : losses;
+  const lines = [...losses, ...effects];
   if (lines.length === 0) return;
   await (losses.length > 0 ? pulumi.log.warn : pulumi.log.info)(lines.join("\n"), site);
 }

@@ -39,9 +39,16 @@ export function buildPlanBlock(
   const notices = readNotices(text);
   const reachesFlux = targeted.some((urn) => isOfType(urn, "GitSeed", "FluxWatch"));
   const flux = reachesFlux ? fluxPlans : [];
-  const cluster = withTargetedSteps(notices("cluster").at(-1), targeted);
-  const isIdle = (urn: string): boolean => urn === cluster?.urn && cluster.steps.length === 0;
-  const outages = notices("services").filter(({ urn }) => !isIdle(urn));
+  const whole = notices("cluster").at(-1);
+  const cluster = withTargetedSteps(whole, targeted);
+  // The outages of the cluster count on all its steps. It removes a member itself.
+  const isPartial = cluster?.steps.length !== whole?.steps.length;
+  const isValid = ({ urn }: Notice<"services">): boolean =>
+    !isPartial || urn !== cluster?.urn || cluster.steps.some(({ action }) => action === "leave");
+  const outages = [
+    ...notices("services").filter(isValid),
+    ...(isPartial ? notices("memberAlone") : []),
+  ];
   const explanations = notices("explanation").sort((a, b) => a.urn.localeCompare(b.urn, "en"));
   const effects = {
     machines: explanations.flatMap(machineLines),

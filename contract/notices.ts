@@ -101,6 +101,12 @@ const serviceOutage = z.object({
 });
 export type ServiceOutage = z.infer<typeof serviceOutage>;
 
+const outageLists = {
+  services: z.array(serviceOutage),
+  /** The apps whose pods cannot move meanwhile. Absent: none. */
+  apps: z.array(serviceOutage).optional(),
+};
+
 /** What is on the host already: nothing, an object that is kept, or an image that is erased. */
 const hostLeftoverKind = z.enum(["nothing", "kept", "erased"]);
 export type HostLeftoverKind = z.infer<typeof hostLeftoverKind>;
@@ -122,11 +128,9 @@ const providerNotice = z.discriminatedUnion("kind", [
   notice("cluster", clusterPlan.shape),
   notice("flux", fluxPlanSchema.shape),
   // The Services that a resource makes unreachable when it takes members of the cluster down.
-  notice("services", {
-    services: z.array(serviceOutage),
-    /** The apps whose pods cannot move meanwhile. Absent: none. */
-    apps: z.array(serviceOutage).optional(),
-  }),
+  notice("services", outageLists),
+  // The same for a member that the cluster's plan has, in case the run takes only some of its steps.
+  notice("memberAlone", outageLists),
   // A PVC that is being deleted, and whose pod the resource ends.
   notice("claimLoss", { loss: claimLossSchema }),
   // What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`.

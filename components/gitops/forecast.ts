@@ -132,6 +132,6 @@ function unknownAfter(error: unknown, isPushed: boolean): FluxForecast {
 
 async function report(parent: pulumi.Resource, plan: FluxPlan): Promise<void> {
   if (fluxPlanLines(plan).length === 0) return;
-  addFluxPlan(plan);
+  await addFluxPlan(parent, plan);
   writeCliNotice({ kind: "flux", urn: (await knownOutput(parent.urn)) ?? "", ...plan });
 }

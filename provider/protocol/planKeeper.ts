@@ -5,7 +5,12 @@ import type { WireMap } from "../../base/wire";
 import type { ProviderNotice } from "../../contract/notices";
 import type { ProviderPlan } from "../../contract/readPlan";
 
-const KEPT: readonly ProviderNotice["kind"][] = ["explanation", "cluster", "services"];
+const KEPT: readonly ProviderNotice["kind"][] = [
+  "explanation",
+  "cluster",
+  "services",
+  "memberAlone",
+];
 
 export class PlanKeeper {
   private readonly notices: ProviderNotice[] = [];

@@ -59,12 +59,14 @@ export function predictStoppedApps(
     if (node !== undefined) return asTargetNode(node, isCordonedByOthers(node));
     return { barriers: blockingTaints({ taints: (taints[member] ?? []).map(parseNodeTaint) }) };
   };
+  // The site no longer has a member that leaves.
+  const known = [...Object.keys(config.members), ...downtimes.flatMap(({ down }) => down)];
   const outages = downtimes.flatMap(({ when, down, workers }) => {
     const isOn = (members: readonly string[], { node }: Pod): boolean =>
       members.some((one) => vmHostName(config, one) === node);
     const isDown = (pod: Pod): boolean => isOn(down, pod);
     // An earlier step may have stopped the node of another pod.
-    const absent = Object.keys(config.members).filter((one) => !workers.includes(one));
+    const absent = known.filter((one) => !workers.includes(one));
     const stops = (own: readonly Pod[]): boolean =>
       own.some(isDown) && own.every((pod) => isDown(pod) || isOn(absent, pod));
     const meanwhile: Meanwhile = {

@@ -43,6 +43,7 @@ export async function reportOutages(
   context: Context,
   downtimes: readonly MemberDowntime[],
   taints?: PodPlacement["taints"],
+  kind: "services" | "memberAlone" = "services",
 ): Promise<string[]> {
   if (downtimes.length === 0) return [];
   const { pool, log, urn } = context;
@@ -53,7 +54,7 @@ export async function reportOutages(
     const services = predictServiceOutages(config, await reading, downtimes);
     const apps = predictStoppedApps(config, { ...(await reading), taints }, downtimes);
     if (services.length + apps.length > 0) {
-      log.notice({ kind: "services", urn, services, ...(apps.length > 0 && { apps }) });
+      log.notice({ kind, urn, services, ...(apps.length > 0 && { apps }) });
     }
     return [
       ...serviceOutageLines(services).map((line) => `can be unreachable: ${line}`),
@@ -61,6 +62,8 @@ export async function reportOutages(
     ];
   } catch (error) {
     if (context.signal.aborted) throw error;
+    // The cluster has warned of the same reading.
+    if (kind === "memberAlone") return [];
     const why = isUnanswered(error) ? "the API does not answer" : errorText(error);
     log.warning(urn, `not checked: which apps and Services stop: ${why}`);
     return [];
@@ -68,8 +71,9 @@ export async function reportOutages(
 }
 
 /**
- * Reports a downtime that the plan of the cluster lacks: `--target` has skipped that resource, or
- * only the member knows of its change. The check of the drain warns if the API does not answer.
+ * Reports the downtime of a member by itself, because `--target` can skip the cluster or other
+ * members, and only the member knows of some changes. The check of the drain warns if the API does
+ * not answer.
  */
 export async function reportMemberOutages(
   context: Context,
@@ -77,14 +81,14 @@ export async function reportMemberOutages(
   isStop: boolean,
 ): Promise<void> {
   if (context.pool.config.cluster === undefined || isApiStopped(context)) return;
-  if (reported.get(context.pool)?.includes(name) === true) return;
+  const kind = reported.get(context.pool)?.includes(name) === true ? "memberAlone" : "services";
   const members = await context.pool
     .cluster()
     .members(within(context, ANSWER_SECONDS))
     .catch(ignoreUnreachable);
   if (members === undefined || findMember(members, name)?.isHealthy !== true) return;
   const when = isStop ? `after ${name} stops` : `while ${name} restarts`;
-  await reportOutages(context, [downtimeOf(when, [name], members)]);
+  await reportOutages(context, [downtimeOf(when, [name], members)], undefined, kind);
 }
 
 /** For lines that repeat a notice. A Site prints its plan from the notices. */

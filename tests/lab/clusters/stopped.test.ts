@@ -114,7 +114,7 @@ function timesOf(names: string[], text: string): Promise<number[]> {
 soakTest("one up stops all members, the controllers last", async () => {
   await setSite(OFF);
   const text = await previewText();
-  expect(text).toMatch(/without a drain.*\s+2\. w1, w2 stop\s+3\. c1, c2, c3 stop/);
+  expect(text).toMatch(/without a drain[^]*2\. w1, w2 stop[^]*3\. c1, c2, c3 stop/);
   expect(text).not.toContain("drained");
   await up();
   await expectOff();

@@ -39,6 +39,12 @@ const NOTICES: ProviderNotice[] = [
     services: [],
     apps: [{ name: "shop/db", occasions: ["while kw2 restarts"] }],
   },
+  {
+    kind: "memberAlone",
+    urn: urnOf("K0sNode kw2"),
+    services: [],
+    apps: ["shop/db", "shop/web"].map((name) => ({ name, occasions: ["while kw2 restarts"] })),
+  },
   explained("K0sNode kw2", "kw2: restarts: the hardware changes"),
   explained("GitSeed gitops", "up will push c3082b7320f3"),
 ];
@@ -94,6 +100,7 @@ test("with --target, it has neither the push nor the steps of other members", ()
     "cluster lab:",
     "  1. kw2 changes (hardware)",
     "     kw2: restarts: the hardware changes",
-    "app stops shop/db: while kw2 restarts",
+    // Without kw3, no other worker takes shop/web.
+    "app stops shop/db, shop/web: while kw2 restarts",
   ]);
 });

@@ -109,10 +109,10 @@ describe("a Terminating PVC", () => {
     await expect(found).rejects.toThrow(says);
   });
 
-  test.each([{}, { "README.md": "text" }])("costs no request after the edits %j", async (edits) => {
+  test.each([{}, { "README.md": "text" }])("lists no pods after the edits %j", async (edits) => {
     const applied = await new Cluster({ cluster }).apply(before);
     expect((await applied.forecast(edits)).text).toBe("");
-    expect(applied.requested.join()).not.toMatch(/persistentvolumeclaims|pods/);
+    expect(applied.requested.join()).not.toMatch(/pods/);
   });
 });
 

@@ -62,6 +62,18 @@ test("without another worker, all apps stop", async () => {
   );
 });
 
+test("an app stops after the last of its workers has left", () => {
+  const tied = (name: string) => pod("pair", READY, { nodeName: name, nodeSelector: { a: "b" } });
+  const pods = [tied("old1"), tied("old2")].map(parseKubeObject);
+  const leaves = [
+    { when: "first", down: ["old1"], workers: ["old2"], interruptsApi: false },
+    { when: "second", down: ["old2"], workers: [], interruptsApi: false },
+  ];
+  expect(
+    predictStoppedApps({ members: MEMBERS }, { pods, volumes: [], nodes: new Map() }, leaves),
+  ).toEqual([{ name: "shop/pair", occasions: ["second (no other worker)"] }]);
+});
+
 const CORDONED = { isUnschedulable: true };
 const taint = (key: string, effect = "NoSchedule") => ({ taints: [{ key, value: "", effect }] });
 
