@@ -2,7 +2,7 @@
  * Makes a plain `pulumi up` fail if it has made the site worse: provider/protocol/runJudge.ts. Our
  * commands ask the same judge themselves, after their run.
  */
-import { parseUrn } from "../base/urn";
+import { isUserResourceUrn, parseUrn } from "../base/urn";
 import { importMarkedText } from "../contract/commands";
 import type { FluxPlan } from "../contract/fluxPlan";
 import { NOTICES_FILE_ENV } from "../contract/notices";
@@ -20,6 +20,9 @@ const CLUSTER = "microvm:index:K0sCluster";
 
 const isPlainUp = (): boolean => !pulumi.isDryRun() && (process.env[NOTICES_FILE_ENV] ?? "") === "";
 
+const isOwnObject = (urn: string): boolean =>
+  parseUrn(urn).type.startsWith("kubernetes:") && isUserResourceUrn(urn);
+
 const ask = (provider: pulumi.ProviderResource, request: JudgeRequest): Promise<string> =>
   askProvider(provider, JUDGE_RUN_TOKEN, request);
 
@@ -30,13 +33,16 @@ export async function judgeRunAtEnd(
   { cluster, vms }: SiteModel,
 ): Promise<void> {
   if (cluster === undefined || stopsApi(vms) || !isPlainUp()) return;
-  const isFounded = (await stateUrns())?.some((one) => parseUrn(one).type === CLUSTER) ?? true;
+  const urns = await stateUrns();
+  const hasOwnObjects = (urns ?? []).some(isOwnObject);
+  const isFounded = urns?.some((one) => parseUrn(one).type === CLUSTER) ?? true;
   // In a program with several sites, the records cannot be told apart.
   const [recorded, other] = await lastOutputsOfType(CLUSTER);
   const caFingerprint = (other === undefined && textAt(recorded, "caFingerprint")) || undefined;
   const urn = (await knownOutput(site.urn)) ?? "";
   // Mocks of Pulumi do not answer.
-  if ((await ask(provider, { step: "begin", urn, isFounded, caFingerprint })) === "") return;
+  if ((await ask(provider, { step: "begin", urn, isFounded, hasOwnObjects, caFingerprint })) === "")
+    return;
   // Only now does the program have all its resources. The SDK waits for the work of such a handler.
   process.once("beforeExit", (code) => {
     if (code === 0) void failIfWorse(provider);

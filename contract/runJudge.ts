@@ -14,6 +14,8 @@ export const judgeRequestSchema = z.discriminatedUnion("step", [
     urn: z.string(),
     /** False only if the state certainly has no cluster. */
     isFounded: z.boolean(),
+    /** The program has objects of its own in the cluster, whose changes we do not see. */
+    hasOwnObjects: z.boolean().default(false),
     caFingerprint: z.string().optional(),
   }),
   /** Before Flux gets a commit, a variable or a path. */

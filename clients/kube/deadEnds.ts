@@ -85,7 +85,7 @@ function judgeImage(spec: unknown, { image, reason, message }: WaitingState): Ve
     return verdict("is for another processor", "Choose an image for the processor of the node.");
   }
   if (ABSENT.test(message)) {
-    return verdict("does not exist", "Correct the name or the tag of the image, or push it.");
+    return verdict("does not exist", "Correct its name or tag. Or push it, and delete the pod.");
   }
   // An operator may still create or renew the Secret with the login.
   if (!DENIED.test(message) || podSpec.parse(spec).imagePullSecrets.length > 0) return undefined;

@@ -156,17 +156,18 @@ export class RunJudge {
   }
 
   private async listEffects(before: Baseline): Promise<PlannedEffects> {
-    const { flux, changedTypes, hasDeleted, giteaClaim } = this;
+    const { flux, changedTypes, giteaClaim } = this;
+    // The plugin `kubernetes` may remove an app or a PVC on purpose, and does not tell us.
+    const mayRemove = this.hasDeleted || this.site?.hasOwnObjects === true;
     return {
       changed: listObjectsOfFluxPlan(flux, changedTypes.has("GitSeed")),
       mayRemoveApps:
-        hasDeleted ||
+        mayRemove ||
         flux !== undefined ||
         TYPES_THAT_REMOVE_APPS.some((type) => changedTypes.has(type)),
       downWithNode: await repeatAfterErrors(() => this.listStoppedApps(before), 0, this.signal),
-      // Any provider may delete the owner of a PVC meanwhile.
       isClaimChangePlanned: (claim) =>
-        hasDeleted || claim === giteaClaim || isClaimInFluxPlan(flux, claim),
+        mayRemove || claim === giteaClaim || isClaimInFluxPlan(flux, claim),
     };
   }
 

@@ -105,6 +105,21 @@ async function refuseHeld(api: ObjectApi, wanted: Inputs, held: HeldObjects): Pr
   throw new ProviderError("operation", mask(what), remedy);
 }
 
+/** Leaves out the pods that fail already: this run may repair them, in ways that we cannot see. */
+async function followNewlyHeld(
+  context: Context,
+  limit: PodWaitLimit,
+  { kustomization }: SyncObjects,
+): Promise<HeldReader> {
+  const hasHealthChecks =
+    kustomization?.spec["wait"] === true || kustomization?.spec["healthChecks"] !== undefined;
+  const pulls = hasHealthChecks ? await context.pool.cluster().imagePulls(context) : [];
+  const failing = pulls.filter(({ failure }) => failure !== undefined).map(({ pod }) => pod.uid);
+  const readHeld = followHeldObjects(limit);
+  return async (api) =>
+    new Map([...(await readHeld(api))].filter(([, { pod }]) => !failing.includes(pod.uid)));
+}
+
 const rootTitle = ({ namespace, kustomization }: Inputs): string =>
   `Kustomization ${namespace}/${kustomization}`;
 
@@ -115,11 +130,13 @@ const rootTitle = ({ namespace, kustomization }: Inputs): string =>
 async function awaitFlux(context: Context, wanted: Inputs): Promise<[SyncObjects, HeldObjects]> {
   const cluster = context.pool.cluster();
   const limit = new PodWaitLimit(context, cluster, context.workSeconds);
-  refuseSuspended(wanted, await readFluxSync(cluster.objects(context), wanted));
+  const before = await readFluxSync(cluster.objects(context), wanted);
+  refuseSuspended(wanted, before);
+  const readHeld = await followNewlyHeld(context, limit, before);
   await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
-    gates: [applied(wanted, followHeldObjects(limit))],
+    gates: [applied(wanted, readHeld)],
     limit,
     remedy: `${ownCommand("status")} shows what fails, with a remedy. Follow it, and run up.`,
     place: `cluster ${cluster.config.name}`,

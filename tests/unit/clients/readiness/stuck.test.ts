@@ -44,7 +44,7 @@ function awaitWeb(pod: object, image = "web:2") {
 }
 
 test.each([
-  ["noTag", "the image web:2 does not exist\n  Correct the name or the tag"],
+  ["noTag", "the image web:2 does not exist\n  Correct its name or tag"],
   ["denied", "the image web:2 does not exist, or needs a login\n  Correct the name"],
   ["badName", "the image web:2 has an invalid name\n  Correct the name"],
   ["noKey", "the Secret shop/db has no key pasword\n  Add that key"],

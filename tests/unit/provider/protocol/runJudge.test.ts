@@ -23,7 +23,7 @@ afterEach(() => {
 
 const urnOf = (type: string) => `urn:pulumi:prod::site::microvm:index:${type}::x`;
 
-async function beginRun(workers: object = {}) {
+async function beginRun(workers: object = {}, hasOwnObjects = false) {
   const members = { kc1: { host: "hv1", role: "controller" }, ...workers };
   const local = localConfigSchema.parse({ hosts: {}, agent: false });
   const pool = new HostPool({ ...local, cluster: { name: "prod", members } });
@@ -34,7 +34,7 @@ async function beginRun(workers: object = {}) {
     const { failure } = judgeResponseSchema.parse(JSON.parse(String(answer)));
     return failure && importMarkedText(failure);
   };
-  await ask({ step: "begin", urn: urnOf("Site"), isFounded: true });
+  await ask({ step: "begin", urn: urnOf("Site"), isFounded: true, hasOwnObjects });
   return {
     judge,
     ask,
@@ -86,7 +86,7 @@ test("a mistyped image ends the wait within 30 s, and is named once", async () =
   await run.change(mistypeImage);
   const failure = await run.end(30);
   expect(failure?.match(/web:2.*\n.*/g)).toEqual([
-    "web:2 does not exist\n    Correct the name or the tag of the image, or push it.",
+    "web:2 does not exist\n    Correct its name or tag. Or push it, and delete the pod.",
   ]);
   expect(run.warning).not.toHaveBeenCalled();
 });
@@ -116,6 +116,12 @@ test("a new variable of Flux is judged, although no resource of ours changes", a
   const failure = await run.end();
   expect(failure).toContain("Deployment shop/web");
   expect(failure).not.toContain("shop/data");
+});
+
+test("a program with objects of its own may remove an app and its PVC", async () => {
+  const run = await beginRun({}, true);
+  await run.change(() => [DEPLOYMENTS, PODS, CLAIMS].forEach((path) => site.list(path)));
+  expect(await run.end(0)).toBeUndefined();
 });
 
 test("an app that cannot leave a stopped worker is no failure", async () => {
