@@ -2,7 +2,7 @@
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { giteaClaimOfSeed } from "../../contract/giteaClaim";
+import { giteaClaimOfSeed } from "../../observation/giteaSeed";
 import {
   TYPES_THAT_REMOVE_APPS,
   isClaimInFluxPlan,

@@ -3,7 +3,7 @@
  * It needs no recovery, because `up` pushes the repository again. A PVC of the same
  * name in another namespace is an ordinary one.
  */
-import { giteaClaimOfSeed } from "../../contract/giteaClaim";
+import { giteaClaimOfSeed } from "../../observation/giteaSeed";
 import { giteaReleaseInSite } from "../../site/gitops/giteaClaim";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "./state";

@@ -19,7 +19,7 @@ import { parsePod } from "../../clients/kube/objects";
 import { listPersistentVolumes } from "../../clients/kube/volumes";
 import { exportMarkedText, ownCommand } from "../../contract/commands";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { giteaClaimOfSeed } from "../../contract/giteaClaim";
+import { giteaClaimOfSeed } from "../../observation/giteaSeed";
 import { isWorker } from "../../contract/names";
 import { capList } from "../../contract/plural";
 import { judgeRequestSchema } from "../../contract/runJudge";

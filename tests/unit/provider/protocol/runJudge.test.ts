@@ -1,4 +1,5 @@
 /** A plain `pulumi up` fails exactly where our `up` does. The cluster is in memory. */
+import { z } from "zod";
 import { localConfigSchema } from "../../../../base/configSchema";
 import { silentLog } from "../../../../base/log";
 import { revealSecrets } from "../../../../base/wire";
@@ -31,7 +32,7 @@ async function beginRun(workers: object = {}, hasOwnObjects = false) {
   const judge = new RunJudge(pool, { ...silentLog, warning }, site.aborted.signal);
   const ask = async (request: object): Promise<string | undefined> => {
     const { answer } = revealSecrets(await judge.invoke({ question: JSON.stringify(request) }));
-    const { failure } = judgeResponseSchema.parse(JSON.parse(String(answer)));
+    const { failure } = judgeResponseSchema.parse(JSON.parse(z.string().parse(answer)));
     return failure && importMarkedText(failure);
   };
   await ask({ step: "begin", urn: urnOf("Site"), isFounded: true, hasOwnObjects });
@@ -39,7 +40,8 @@ async function beginRun(workers: object = {}, hasOwnObjects = false) {
     judge,
     ask,
     warning,
-    change: (work: () => void) => judge.change(urnOf("MicroVm"), {}, () => Promise.resolve(work())),
+    change: (work: () => void) =>
+      judge.change(urnOf("MicroVm"), {}, () => Promise.resolve().then(work)),
     /** `seconds`: how long the verdict may take on the fake clock. */
     async end(seconds = 310) {
       const verdict = ask({ step: "end" });
@@ -135,7 +137,9 @@ test("an app that cannot leave a stopped worker is no failure", async () => {
 
 test("the removal of a member, which follows the end of the program, is judged too", async () => {
   const { judge } = await beginRun();
-  const removal = judge.remove(urnOf("K0sNode"), { name: "kw2" }, () => Promise.resolve(losePod()));
+  const removal = judge.remove(urnOf("K0sNode"), { name: "kw2" }, () =>
+    Promise.resolve().then(losePod),
+  );
   const failed = expect(removal).rejects.toThrow(/site worse:\n {2}Deployment shop\/web/);
   await jest.advanceTimersByTimeAsync(310_000);
   await failed;
