@@ -4,12 +4,14 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { fluxControllersResource } from "../../../../../provider/resources/flux/controllers";
+import { findDeadEnd } from "../../../../../clients/kube/deadEnds";
 import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
 import { parseYamlStream } from "../../../../../clients/kube/yamlDocuments";
 import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
 import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import { fluxHandOverResource } from "../../../../../provider/resources/flux/handOver";
 import { CLAIMS_PENDING_ENV } from "../../../../../contract/recovery";
+import { WAITING, waitingPod, webWithImage } from "../../../clients/apps/stuckPods";
 import { identity } from "../../../clients/kube/apiServer";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
@@ -100,6 +102,40 @@ describe("FluxHandOver", () => {
       .finally(() => env.restore());
     expect(state).toMatchObject({ status: "ready", revision: COMMIT });
     expect(said.filter((text) => text.startsWith("warning"))).toEqual([]);
+  });
+
+  test.each([
+    ["a newly stuck pod ends the health check of the root", false, /web:2 does not exist\n/],
+    ["a pod that was stuck before keeps its time, for a repair", true, /timed out/],
+  ])("%s", async (_, isOld, error) => {
+    jest.useFakeTimers();
+    const spec = { wait: true, sourceRef: { kind: "GitRepository", name: "flux-system" } };
+    const conditions = [{ type: "Healthy", status: "Unknown" }];
+    const root = { spec, status: { conditions, lastAttemptedRevision: `main@sha1:${COMMIT}` } };
+    reconciles(root);
+    const metadata = { name: "flux-system", namespace: "flux-system" };
+    const listed = (path: string, object: object) =>
+      api.set(path.replace(/namespaces.flux-system.(\w+).*/, "$1"), {
+        items: [{ ...object, metadata }],
+      });
+    listed(REPOSITORY, { status: artifact });
+    listed(KUSTOMIZATION, root);
+    const labels = {
+      "kustomize.toolkit.fluxcd.io/name": "flux-system",
+      "kustomize.toolkit.fluxcd.io/namespace": "flux-system",
+    };
+    api.set("/apis/apps/v1/deployments", { items: [webWithImage("web:2", { labels })] });
+    const pod = waitingPod(WAITING.noTag);
+    const deadEnd = findDeadEnd(pod.spec, { name: "main", image: "web:2", ...WAITING.noTag });
+    const pull = { pod: pod.metadata, container: "main", image: "web:2", node: "kw1" };
+    const stick = () => void (api.pulls = [{ ...pull, failure: "ErrImagePull", deadEnd }]);
+    if (isOld) stick();
+    else setTimeout(stick, 1000);
+    const work = fluxHandOverResource.converge(context(), wanted, undefined, undefined);
+    await Promise.all([
+      expect(work).rejects.toThrow(error),
+      jest.advanceTimersByTimeAsync(120_000),
+    ]).finally(() => jest.useRealTimers());
   });
 
   test("makes a request again that somebody else's has replaced", async () => {
