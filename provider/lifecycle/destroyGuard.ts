@@ -4,10 +4,13 @@
  *
  * The engine does not tell a provider which command runs. But its refresh sends the inputs of all
  * resources, and a deletion without a program belongs to a destroy. So each such deletion is judged
- * together with all that the refresh has sent, and the first one refuses.
+ * together with all that the refresh has sent, and the first one refuses. Other providers may have
+ * deleted their objects by then, so the refresh itself refuses where /proc shows a destroy.
  */
 import { z } from "zod";
+import { readConfirmation } from "../../base/confirmation";
 import { ProviderError } from "../../base/errors";
+import { tryReadFile } from "../../base/files";
 import { runProgram } from "../../base/process";
 import { binModulePath } from "../../base/programs";
 import { parseUrn } from "../../base/urn";
@@ -43,6 +46,18 @@ function findLoss(context: Context, inputs: WireMap): Loss | undefined {
   return fields.erase === undefined ? undefined : fields;
 }
 
+/**
+ * The engine's arguments if it runs a destroy. Only they tell its refresh from another one, so
+ * without /proc this is always undefined.
+ */
+export function readDestroyArguments(): string[] | undefined {
+  const words = tryReadFile(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
+  const isVerb = (word: string, index: number): boolean =>
+    ["destroy", "down", "dn"].includes(word) &&
+    !/^(-[sCm]|--(stack|cwd|message))$/.test(words[index - 1] ?? "");
+  return words.some(isVerb) ? words : undefined;
+}
+
 /** The list that the provider processes of one run share. */
 interface LossesOfRun {
   addLoss(loss: string): void;
@@ -61,9 +76,12 @@ export class DestroyGuard {
   ) {}
 
   /** For each read. An import has no recorded inputs, and nothing to lose. */
-  note(context: Context, inputs: WireMap): void {
+  async note(context: Context, inputs: WireMap): Promise<void> {
     const loss = unlessThrown(() => findLoss(context, inputs));
-    if (loss !== undefined) this.run.addLoss(JSON.stringify(loss));
+    if (loss === undefined) return;
+    this.run.addLoss(JSON.stringify(loss));
+    // Our commands have compared their confirmation with the site already.
+    if (readDestroyArguments() && !readConfirmation()) await this.check(context, inputs);
   }
 
   /** For CheckConfig. With `--run-program`, another process may have made the refresh. */

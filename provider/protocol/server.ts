@@ -193,7 +193,7 @@ export class ProviderServer {
     const inputs = properties("inputs") ?? {};
     const state = properties("properties") ?? {};
     this.noteCluster(message.getUrn(), inputs);
-    this.destroyGuard.note(context, inputs);
+    await this.destroyGuard.note(context, inputs);
     const reading = resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));

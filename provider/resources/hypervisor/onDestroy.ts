@@ -7,6 +7,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownCommand, ownProjectCommand } from "../../../contract/commands";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
+import { readDestroyArguments } from "../../lifecycle/destroyGuard";
 import type { Context } from "../../lifecycle/resource";
 import { hasHostClaim, releaseHostClaim } from "./claim";
 import { recordedOnDestroy } from "./hostRecords";
@@ -31,6 +32,16 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
   );
 }
 
+/** The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. */
+function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
+  const showsPlan = readDestroyArguments()?.includes("--skip-preview") === false;
+  if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
+  return (
+    `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
+    `To erase them: ${ownCommand("destroy --erase")}`
+  );
+}
+
 /** Says why an older state with `onDestroy: erase` erases nothing. Undefined if it may erase. */
 function explainWithdrawal({ urn }: Context, host: string, facts: HostFacts): string | undefined {
   if (recordedOnDestroy(facts, urn) !== "keep") return undefined;
@@ -40,13 +51,13 @@ function explainWithdrawal({ urn }: Context, host: string, facts: HostFacts): st
   );
 }
 
-/** The note of a refresh about what a destroy would erase on the host. */
+/** The note of a refresh about what a destroy does with the data on the host. */
 export async function describeDestroy(
   context: Context,
   wanted: Inputs,
   facts: HostFacts,
 ): Promise<string | undefined> {
-  if (wanted.erase === undefined) return undefined;
+  if (wanted.erase === undefined) return describeKeptData(wanted);
   return (
     explainWithdrawal(context, wanted.host, facts) ??
     `${wanted.host}: onDestroy is erase: ${await describeErasure(context, wanted)}`

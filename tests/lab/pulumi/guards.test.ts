@@ -164,8 +164,7 @@ const COMMANDS: Command[] = [
     name: "plain Pulumi",
     refused: {
       up: [plain("preview"), plain("up", ...AT_ONCE)],
-      // The preview of a destroy sends the provider only a refresh.
-      destroy: [plain("destroy", ...AT_ONCE)],
+      destroy: [plain("destroy", "--preview-only"), plain("destroy", ...AT_ONCE)],
     },
     repeated: { up: plain("up", "--yes"), destroy: plain("destroy", ...AT_ONCE) },
   },
