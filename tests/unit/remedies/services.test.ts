@@ -58,8 +58,13 @@ test("a Service that no node announces is not named", async () => {
 
 test.each<[string, Site]>([
   ["no change", {}],
-  ["a live switch", { flakeLock: "newer" }],
+
   ["a new worker", members("kw2")],
 ])("%s reads no Service", async (_, change) => {
   expect(await previewOf(ONE, change)).toEqual({ named: [], requests: [] });
+});
+
+test("a live switch reads no Service", async () => {
+  const live = { ...ONE, "network.nameservers": ["192.0.2.1"] };
+  expect(await previewOf(live, { flakeLock: "newer" })).toEqual({ named: [], requests: [] });
 });

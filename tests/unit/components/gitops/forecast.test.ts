@@ -55,7 +55,8 @@ test("an unchanged commit costs one request, for open renames, and needs no answ
 });
 
 test.each(Object.keys(SAME))("with another %s, only a preview needs no answer", async (key) => {
-  expect(await requestsWith({ [key]: "other" }, true)).toBe(1);
+  // The first three lists are sent together.
+  expect(await requestsWith({ [key]: "other" }, true)).toBe(3);
   await expect(requestsWith({ [key]: "other" }, false)).rejects.toThrow(
     /Nothing is pushed.*no controller answers/,
   );
