@@ -6,13 +6,13 @@
  * read a state in which one depends on a skipped cluster. So the program ends early. `recover`
  * excludes all that the program then does not register, and confirms no deletion.
  */
-import { MACHINES_ONLY_ENV } from "../contract/recovery";
+import { readRunSettings } from "../base/runSettings";
 import type { MicroVm } from "./microVm";
 import { awaitRegistrations } from "./sdk/registration";
 
 /** Resolves at once in any other run. */
 export async function endAfterMachinesIfAsked(machines: Iterable<MicroVm>): Promise<void> {
-  if (!process.env[MACHINES_ONLY_ENV]) return;
+  if (!readRunSettings().isMachinesOnly) return;
   await awaitRegistrations(await Promise.all([...machines].map(({ started }) => started)));
   // At an exit, the SDK would report the resources that still wait.
   process.removeAllListeners("exit").exit(0);

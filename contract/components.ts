@@ -26,9 +26,6 @@ export function clusterUrnInSite(urn: string): string | undefined {
   return site && `${site}${COMPONENT_PREFIX}Cluster$microvm:index:K0sCluster::cluster`;
 }
 
-/** Set by the CLI for a run that takes over the user's objects: operations/deploy/adoption.ts. */
-export const ADOPT_OBJECTS_ENV = "PULUMI_MICROVM_ADOPT_OBJECTS";
-
 /** The warning by which the CLI knows that a plan lacks the objects of charts and manifests. */
 export const CHARTS_NOT_RENDERED =
   "Without the API, this preview cannot render your charts and manifests, and shows their " +

@@ -9,9 +9,6 @@ import { z } from "zod";
 /** The environment variable with the user's words, separated by commas. */
 export const CONSENT_ENV = "PULUMI_MICROVM_CONSENT";
 
-/** Set in the preview of our commands. They ask before the run, so the plan is not refused. */
-export const ASKS_ENV = "PULUMI_MICROVM_ASKS";
-
 export const questionSchema = z.object({
   topic: z.enum(["take-over", "new-cluster"]),
   /** The consent to this case: `take-over-1a2b3c4d`. */

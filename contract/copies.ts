@@ -14,10 +14,6 @@ export function parseCopyStackName(stack: string): NumberedCopy | undefined {
   return of === undefined ? undefined : { of, number: Number(number) };
 }
 
-/** `copy up` passes the lease to the program in these variables. */
-export const COPY_HOLDER_ENV = "PULUMI_MICROVM_COPY_HOLDER";
-export const COPY_EXPIRES_ENV = "PULUMI_MICROVM_COPY_EXPIRES";
-
 /**
  * The name of the stack that marks a running command: operations/lock/markers.ts. A marker that an
  * earlier release has left has one more part.

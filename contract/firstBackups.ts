@@ -1,9 +1,6 @@
 /** What `init`, `backup setup`, `status` and the provider share about new backups. Pure. */
 import { ownCommand } from "./commands";
 
-/** If this variable is set, the command that has started Pulumi makes the backups afterwards. */
-export const BACKUPS_FOLLOW_ENV = "PULUMI_MICROVM_BACKUPS_FOLLOW";
-
 export const PING_VARIABLE = "BACKUP_PING_URL";
 
 export const NO_MONITOR =

@@ -111,9 +111,6 @@ const outageLists = {
 const hostLeftoverKind = z.enum(["nothing", "kept", "erased"]);
 export type HostLeftoverKind = z.infer<typeof hostLeftoverKind>;
 
-/** If this variable is set, a refresh also sends the survey of observation/data.ts. */
-export const DATA_SURVEY_ENV = "PULUMI_MICROVM_SURVEY";
-
 const notice = <Kind extends string, Fields extends z.ZodRawShape>(kind: Kind, fields: Fields) =>
   z.object({ kind: z.literal(kind), urn: z.string(), ...fields });
 

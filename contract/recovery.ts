@@ -1,18 +1,6 @@
-/** What the command `recover` shares with the program, the provider and a repeated run. Pure. */
+/** What the command `recover` shares with the provider and a repeated run. Pure. */
 import { z } from "zod";
 import { owedDataSchema } from "./owedData";
-
-/** If this variable is set, the program ends when the VMs run, before it registers the cluster. */
-export const MACHINES_ONLY_ENV = "PULUMI_MICROVM_MACHINES_ONLY";
-
-/** If this variable is set, claims still lack their data, so Flux's health checks cannot pass. */
-export const CLAIMS_PENDING_ENV = "PULUMI_MICROVM_CLAIMS_PENDING";
-
-/** If this variable is set, the user has confirmed the plan of a recovery, with its backups. */
-export const RECOVERY_ENV = "PULUMI_MICROVM_RECOVERY";
-
-/** The holder of the cluster's lock, if the command that has started Pulumi holds it. */
-export const LOCK_HOLDER_ENV = "PULUMI_MICROVM_LOCK_HOLDER";
 
 /** What the plan of a recovery gives a PVC. */
 const plannedData = owedDataSchema.pick({ claim: true, source: true, filled: true }).extend({

@@ -7,6 +7,7 @@ import { deduplicateLog, silentLog, logWithNoticeFile, logWithStackName } from "
 import { PROVIDER_GRPC_SERVICE } from "./protocol/messages";
 import { RegisteredResources } from "./protocol/registeredResources";
 import { ProviderServer } from "./protocol/server";
+import { readRunSettings } from "../base/runSettings";
 import { packageVersion } from "../base/version";
 
 /** The engine's message limit. The default of grpc-js is 4 MiB. */
@@ -19,6 +20,7 @@ function main(): void {
     logWithStackName(logWithNoticeFile(log, process.env[NOTICES_FILE_ENV])),
     packageVersion(),
     new RegisteredResources(engine ?? ""),
+    readRunSettings(),
   );
   const server = new grpc.Server({
     "grpc.max_receive_message_length": MAX_MESSAGE_BYTES,

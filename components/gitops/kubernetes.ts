@@ -3,7 +3,8 @@ import type * as custom from "@pulumi/kubernetes/apiextensions";
 import type * as core from "@pulumi/kubernetes/core/v1";
 import type * as provider from "@pulumi/kubernetes/provider";
 import * as pulumi from "../sdk/pulumi";
-import { ADOPT_OBJECTS_ENV, API_PROBE_NAME } from "../../contract/components";
+import { readRunSettings } from "../../base/runSettings";
+import { API_PROBE_NAME } from "../../contract/components";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { lastOutputsOfType } from "../sdk/lastState";
 import { muteRejections } from "../sdk/managed";
@@ -96,7 +97,7 @@ export function kubernetesProvider(
     // Otherwise, the refresh would fail, and no `up` could bring the API back.
     skipUpdateUnreachable: true,
     ...(!isForUser && OWN_OBJECT_SETTINGS),
-    ...(isForUser && process.env[ADOPT_OBJECTS_ENV] === "1" && ADOPTION_SETTINGS),
+    ...(isForUser && readRunSettings().adoptsObjects && ADOPTION_SETTINGS),
     kubeClientSettings: { timeout: timeout ?? TIMEOUT_SECONDS },
   };
   const ignoreChanges = timeout === undefined ? ["kubeClientSettings"] : [];

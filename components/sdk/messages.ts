@@ -4,13 +4,14 @@ import * as sdkLog from "@pulumi/pulumi/log";
 import { getStack } from "@pulumi/pulumi/metadata";
 import { adviseThroughEngine } from "../../base/adviceFile";
 import { toEngineText } from "../../base/printable";
-import { COPY_HOLDER_ENV, parseCopyStackName } from "../../contract/copies";
+import { readRunSettings } from "../../base/runSettings";
+import { parseCopyStackName } from "../../contract/copies";
 
 /** The message as the engine and the user's program get it: plain, and with the stack. */
 export function finishProgramMessage(message: string): string {
   const stack = getStack() || undefined;
-  // `copy up` sets this variable, and gives the copy the configuration of its site's stack.
-  const isCopy = process.env[COPY_HOLDER_ENV] !== undefined;
+  // `copy up` sets the lease, and gives the copy the configuration of its site's stack.
+  const isCopy = readRunSettings().lease !== undefined;
   const configStack = isCopy ? parseCopyStackName(stack ?? "")?.of : undefined;
   return toEngineText(adviseThroughEngine(message, { stack, configStack }));
 }

@@ -13,7 +13,7 @@ import { CHARTS_NOT_RENDERED } from "../../contract/components";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
 import { isJsonMap } from "../../contract/json";
 import { runPulumiUp } from "../pulumi/engine";
-import type { RunSettings } from "../pulumi/engine";
+import type { RunSettings } from "../../contract/runSettings";
 import { listPlannedSteps, parseEngineEvents } from "../pulumi/events";
 import { isUserKubernetesUrn, urnLabel } from "../pulumi/urn";
 import { CliError, EXIT } from "../terminal/errors";

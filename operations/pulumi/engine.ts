@@ -8,19 +8,10 @@ import { tryReadFile } from "../../base/files";
 import { sweepPrivateDirectories, withPrivateDirectory } from "../../base/privateDirectory";
 import type { Finished } from "../../base/process";
 import { pause } from "../../base/wait";
-import { ADOPT_OBJECTS_ENV } from "../../contract/components";
 import type { ConfirmedLosses } from "../../contract/confirmation";
-import { ASKS_ENV } from "../../contract/consent";
-import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../contract/copies";
-import { BACKUPS_FOLLOW_ENV } from "../../contract/firstBackups";
-import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
-import { readNotices, DATA_SURVEY_ENV, NOTICES_FILE_ENV } from "../../contract/notices";
-import {
-  CLAIMS_PENDING_ENV,
-  LOCK_HOLDER_ENV,
-  MACHINES_ONLY_ENV,
-  RECOVERY_ENV,
-} from "../../contract/recovery";
+import { readNotices, NOTICES_FILE_ENV } from "../../contract/notices";
+import { runSettingsVariable } from "../../contract/runSettings";
+import type { RunSettings } from "../../contract/runSettings";
 import { followAdviceFile } from "../terminal/advice";
 import { forwardSignals } from "../terminal/interrupt";
 import type { StackFlags } from "../terminal/target";
@@ -29,24 +20,6 @@ import { optionsForCommand } from "./options";
 import { withoutEngineProxy } from "./proxy";
 import { startPulumi } from "./runner";
 import type { PulumiOptions } from "./runner";
-
-/** What a command tells the program and the provider. They read it from their environment. */
-export interface RunSettings {
-  /** Objects of the user's program that exist in the cluster are taken over. */
-  adoptsObjects?: boolean;
-  /** Only VMs are created or started. Nothing touches the cluster. */
-  isMachinesOnly?: boolean;
-  /** Some claims get their data later, so Flux's health checks may fail. */
-  areClaimsPending?: boolean;
-  /** The run belongs to a recovery, whose plan has considered the backups. */
-  isRecovery?: boolean;
-  /** The command makes backups after the run, so the run makes no first ones. */
-  makesBackups?: boolean;
-  /** The command that holds the cluster's lock. The run shares it. */
-  lockHolder?: string | undefined;
-  /** Of a copy of the site. */
-  lease?: { holder: string; expires: string } | undefined;
-}
 
 export interface EngineTarget extends StackFlags {
   settings?: RunSettings;
@@ -160,12 +133,10 @@ const RECORDINGS = ["events", "notices", "plan"] as const;
 type RunFile = (typeof RECORDINGS)[number] | "advice";
 
 function engineVariables(
-  { settings = {}, leftOut = [], confirmation }: EngineRun,
+  { settings, leftOut, confirmation }: EngineRun,
   directory: string,
   isPreview: boolean,
 ): NodeJS.ProcessEnv {
-  const { adoptsObjects, isMachinesOnly, areClaimsPending, isRecovery, lockHolder, lease } =
-    settings;
   return {
     PULUMI_PARALLEL: String(Math.max(MIN_PARALLEL_STEPS, 4 * availableParallelism())),
     ...withoutEngineProxy(process.env),
@@ -174,18 +145,8 @@ function engineVariables(
     PULUMI_DEBUG_COMMANDS: "true",
     [ADVICE_FILE_ENV]: join(directory, "advice"),
     [NOTICES_FILE_ENV]: join(directory, "notices"),
-    [LEFT_OUT_HOSTS_ENV]: leftOut.join(),
-    // The survey of an `up` comes after its changes, from the command itself.
-    ...(isPreview && { [DATA_SURVEY_ENV]: "1" }),
-    ...(isPreview && { [ASKS_ENV]: "1" }),
+    ...runSettingsVariable({ ...settings, isPreview, leftOutHosts: leftOut }),
     ...(confirmation && writeLossConfirmation(directory, confirmation)),
-    ...(adoptsObjects && { [ADOPT_OBJECTS_ENV]: "1" }),
-    ...(isMachinesOnly && { [MACHINES_ONLY_ENV]: "true" }),
-    ...(areClaimsPending && { [CLAIMS_PENDING_ENV]: "1" }),
-    ...(isRecovery && { [RECOVERY_ENV]: "1" }),
-    ...(settings.makesBackups && { [BACKUPS_FOLLOW_ENV]: "1" }),
-    ...(lockHolder && { [LOCK_HOLDER_ENV]: lockHolder }),
-    ...(lease && { [COPY_HOLDER_ENV]: lease.holder, [COPY_EXPIRES_ENV]: lease.expires }),
   };
 }
 

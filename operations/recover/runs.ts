@@ -8,7 +8,7 @@ import { deploySite, isPlanEmpty } from "../deploy/deploy";
 import type { PlanConsent, WholePlan } from "../deploy/deploy";
 import type { Reported } from "../deploy/preview";
 import { lostData } from "../plan/report/overview";
-import type { RunSettings } from "../pulumi/engine";
+import type { RunSettings } from "../../contract/runSettings";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { urnLabel } from "../pulumi/urn";
 import { readSiteQuietly } from "../stack/site";

@@ -10,15 +10,14 @@ import { goneHostRemedy } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
 import type { WireMap } from "../../base/wire";
 import { ReportedElsewhere } from "../../clients/host/failures";
-import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import type { Notice } from "../../contract/notices";
 import type { Context } from "./resource";
 
-const leftOutHosts = (): string[] => (process.env[LEFT_OUT_HOSTS_ENV] ?? "").split(",");
-
 /** The configuration, with `maintenance` for the hosts that the CLI leaves out of this run. */
-export function markLeftOutHosts(config: ProviderConfig): ProviderConfig {
-  const leftOut = leftOutHosts();
+export function markLeftOutHosts(
+  config: ProviderConfig,
+  leftOut: readonly string[] = [],
+): ProviderConfig {
   const hosts = Object.entries(config.hosts).map(
     ([name, host]) =>
       [name, leftOut.includes(name) ? { ...host, maintenance: true } : host] as const,

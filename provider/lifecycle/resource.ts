@@ -5,6 +5,7 @@
 import type { z } from "zod";
 import type { ConfirmedLosses } from "../../contract/confirmation";
 import type { ResourcePlan } from "../../contract/notices";
+import type { RunSettings } from "../../contract/runSettings";
 import type { PathChanges } from "../../base/diff";
 import type { HostPool } from "./pool";
 import type { RevealedMap, WireMap } from "../../base/wire";
@@ -18,6 +19,8 @@ export interface Context extends ReadContext {
    */
   workSeconds: number;
   pool: HostPool;
+  /** What the command has told this run of Pulumi. Absent: a command calls the resource itself. */
+  run?: RunSettings;
   /** Inputs that are secret, also those with a secret part. Absent: none. */
   secretInputs?: readonly string[];
   /** Only in a deletion: the program has other resources, so this is not a destroy. */

@@ -7,7 +7,6 @@ import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { PluginInfo } from "@pulumi/pulumi/proto/plugin_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
 import { ASK_CLUSTER_TOKEN, KEEP_FIELDS } from "../../contract/askCluster";
-import { ASKS_ENV } from "../../contract/consent";
 import { READ_PLAN_TOKEN } from "../../contract/readPlan";
 import { JUDGE_RUN_TOKEN } from "../../contract/runJudge";
 import { parseUrn } from "../../base/urn";
@@ -35,7 +34,7 @@ import { pulumiPackageSchema } from "./schema";
 import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
 import type { WireMap } from "../../base/wire";
-import { DATA_SURVEY_ENV } from "../../contract/notices";
+import type { RunSettings } from "../../contract/runSettings";
 import { sendDataSurvey } from "../../observation/data";
 import { adviseThroughEngine } from "../../base/adviceFile";
 import { parseProviderConfig } from "../../base/parseConfig";
@@ -65,6 +64,7 @@ export class ProviderServer {
     log: EngineLog,
     private readonly version: string,
     private readonly registered: RegisteredResources,
+    private readonly run: RunSettings,
   ) {
     this.log = this.plan.listenTo(log);
     this.unread = new UnreadResources(registered);
@@ -103,9 +103,11 @@ export class ProviderServer {
       configure: unary<messages.GrpcConfigureRequest, pb.ConfigureResponse>((request) => {
         sweepPrivateDirectories();
         const config = parseProviderConfig(request.properties("args") ?? {});
-        this.pool = new HostPool(markLeftOutHosts(config), (host, { what }) => {
+        const { leftOutHosts, lockHolder = "" } = this.run;
+        this.pool = new HostPool(markLeftOutHosts(config, leftOutHosts), (host, { what }) => {
           this.log.notice({ kind: "silence", urn: "", host, what });
         });
+        this.pool.clusterLock.sharedHolder = lockHolder;
         this.judge = new RunJudge(this.pool, this.log, this.cancelled.signal);
         this.registered.clear();
         this.registered.takeOverClusters();
@@ -197,7 +199,8 @@ export class ProviderServer {
     const reading = resource
       .read(context, message.getId(), inputs, state)
       .catch((error: unknown) => this.unread.recordedAfter(context, resource, error));
-    const survey = process.env[DATA_SURVEY_ENV] && sendDataSurvey(context, resource.type, inputs);
+    // The survey of an `up` comes after its changes, from the command itself.
+    const survey = this.run.isPreview && sendDataSurvey(context, resource.type, inputs);
     const [found] = await Promise.all([reading, survey]);
     const response = new pb.ReadResponse();
     if (found === undefined) return messages.encodeReadResponse(response);
@@ -288,9 +291,10 @@ export class ProviderServer {
       status: (text) => this.log.status(urn, text),
       warn: (text) => this.log.warning(urn, text),
       pool: this.pool,
+      run: this.run,
       log: this.log,
       confirmation: readsOnly ? undefined : readConfirmation(),
-      isAsking: readsOnly && process.env[ASKS_ENV] === "1",
+      isAsking: readsOnly && this.run.isPreview === true,
     };
   }
 }

@@ -18,12 +18,7 @@ import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
 import { forecastClusterLock } from "./lockForecast";
 import type { LockForecast } from "./lockForecast";
-import {
-  describeLockHolder,
-  inheritedLockHolder,
-  isLockHolderAlive,
-  newLockHolder,
-} from "./lockHolder";
+import { describeLockHolder, isLockHolderAlive, newLockHolder } from "./lockHolder";
 
 const LEASE_SECONDS = 60;
 const RENEWAL_MS = 10_000;
@@ -56,7 +51,7 @@ export const hasLostClusterLock = ({ signal }: Limits): boolean =>
 /** A process takes the lock for its first change of a member, and keeps it until `release`. */
 export class ClusterLock {
   /** The command whose lock this work shares, and so does not release. Otherwise empty. */
-  sharedHolder = inheritedLockHolder();
+  sharedHolder = "";
   private lease: Lease | undefined;
   private users = 0;
   private isEnding = false;

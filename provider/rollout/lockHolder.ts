@@ -8,7 +8,6 @@ import { printable } from "../../base/printable";
 import { isProcessAlive, processStartTicks } from "../../base/processStatus";
 import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
-import { LOCK_HOLDER_ENV } from "../../contract/recovery";
 
 const holderSchema = z.object({
   id: z.string(),
@@ -20,9 +19,6 @@ const holderSchema = z.object({
   pid: z.int(),
   startTicks: z.string().optional(),
 });
-
-/** The command that has started this run of Pulumi, if it holds the lock. Otherwise empty. */
-export const inheritedLockHolder = (): string => process.env[LOCK_HOLDER_ENV] ?? "";
 
 /** This process as a holder, on one line. */
 export function newLockHolder(command: string): string {

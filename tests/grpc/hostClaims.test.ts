@@ -3,8 +3,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node
 import { makeOwnershipRecord } from "../../base/ownership";
 import type { WireMap } from "../../base/wire";
 import { CONFIRMATION_FILE_ENV, NOTHING_CONFIRMED } from "../../contract/confirmation";
-import { ASKS_ENV, CONSENT_ENV } from "../../contract/consent";
+import { CONSENT_ENV } from "../../contract/consent";
 import { NOTICES_FILE_ENV } from "../../contract/notices";
+import { runSettingsVariable } from "../../contract/runSettings";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
 import { hypervisor } from "./inputs";
@@ -86,12 +87,13 @@ describe.each([false, true])("a state that lacks the host (shared: %s)", (shared
     }
   }
 
+  const asPreview = runSettingsVariable({ isPreview: true });
   const wordIn = (text: string): string => /take-over-\w+/.exec(text)?.[0] ?? "";
 
   test("takes over the VMs of the site only with a consent, which holds once", async () => {
     const { message } = await failure(createWith({}, true));
     expect(message).toContain("has VMs of stack lab of project site: kc1. An up takes them over");
-    expect((await failure(createWith({ [ASKS_ENV]: "1" }))).message).toBe(message);
+    expect((await failure(createWith(asPreview))).message).toBe(message);
     expect(claims()).toEqual([]);
     const given = { [CONSENT_ENV]: wordIn(message) };
     await createWith(given);
@@ -100,7 +102,7 @@ describe.each([false, true])("a state that lacks the host (shared: %s)", (shared
     // The state is lost again. The CLI learns the new word from its preview.
     await failure(createWith(given));
     const notices = box.path("notices");
-    await createWith({ [ASKS_ENV]: "1", [NOTICES_FILE_ENV]: notices }, true);
+    await createWith({ ...asPreview, [NOTICES_FILE_ENV]: notices }, true);
     const consents = [wordIn(readFileSync(notices, "utf8"))];
     writeFileSync(box.path("confirmed"), JSON.stringify({ ...NOTHING_CONFIRMED, consents }));
     await createWith({ [CONFIRMATION_FILE_ENV]: box.path("confirmed") });

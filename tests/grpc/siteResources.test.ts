@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LEFT_OUT_HOSTS_ENV } from "../../contract/leftOutHosts";
 import { NOTICES_FILE_ENV } from "../../contract/notices";
+import { runSettingsVariable } from "../../contract/runSettings";
 import { configOf, hypervisor, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";
@@ -72,7 +72,7 @@ test("a silent host is noticed at its first attempt, and can be left out of a ru
     await provider.stop();
     provider = await ProviderProcess.start({
       [NOTICES_FILE_ENV]: notices,
-      [LEFT_OUT_HOSTS_ENV]: hosts,
+      ...runSettingsVariable({ leftOutHosts: hosts.split(",") }),
     });
     provider.urn = inSite;
     await provider.configure(configOf(host, operator, { port: 1 }));

@@ -6,6 +6,7 @@ import { InitFailed, errorText } from "../../base/errors";
 import { silentLog } from "../../base/log";
 import { parseProviderConfig } from "../../base/parseConfig";
 import type { ConfirmedLosses } from "../../contract/confirmation";
+import type { RunSettings } from "../../contract/runSettings";
 import type { ResourceHandler, Context } from "../../provider/lifecycle/resource";
 import { RESOURCES_BY_TOKEN } from "../../provider/resources";
 import type { WireMap } from "../../base/wire";
@@ -28,6 +29,8 @@ export class Stack {
   confirmation: ConfirmedLosses | undefined;
   /** The next previews are those of the CLI. */
   isAsking = false;
+  /** What the CLI tells the next passes. */
+  settings: RunSettings = {};
 
   constructor(
     private readonly name: string,
@@ -141,6 +144,7 @@ export class Stack {
       isAsking: this.isAsking && !pool.isChanging,
       status: () => undefined,
       pool,
+      run: this.settings,
       confirmation: this.confirmation,
       log: { ...silentLog, warning: (_, message) => void this.warnings.push(message) },
     };

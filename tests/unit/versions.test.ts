@@ -30,6 +30,6 @@ test.each([
 });
 
 test("the text of a lease keeps the form that 0.7.0 parses on shared hosts", () => {
-  const lease = { PULUMI_MICROVM_COPY_HOLDER: "pr-17", PULUMI_MICROVM_COPY_EXPIRES: "2027-01-03" };
-  expect(copyLeaseLabel(lease)).toBe('held by "pr-17" until 2027-01-03');
+  const lease = { holder: "pr-17", expires: "2027-01-03" };
+  expect(copyLeaseLabel({ lease })).toBe('held by "pr-17" until 2027-01-03');
 });

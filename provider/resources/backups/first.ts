@@ -22,14 +22,8 @@ import type { InstalledBackups } from "../../../clients/backups/installation";
 import { listVolumeClaims, pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
-import {
-  BACKUPS_FOLLOW_ENV,
-  NO_MONITOR,
-  NO_MONITOR_REMEDY,
-  describeWhatToKeep,
-} from "../../../contract/firstBackups";
+import { NO_MONITOR, NO_MONITOR_REMEDY, describeWhatToKeep } from "../../../contract/firstBackups";
 import { shortList } from "../../../contract/plural";
-import { RECOVERY_ENV } from "../../../contract/recovery";
 import { declaration } from "../../../contract/resources/firstBackups";
 import type { Inputs, State } from "../../../contract/resources/firstBackups";
 import { openBackupAgents } from "../../../observation/backupAgent";
@@ -60,7 +54,7 @@ interface Attempt {
  * whose data is still to come. A stopped cluster cannot get a new bucket, so it had this one.
  */
 const isNeedless = (context: Context): boolean =>
-  Boolean(process.env[BACKUPS_FOLLOW_ENV] ?? process.env[RECOVERY_ENV]) || isApiStopped(context);
+  context.run?.makesBackups || context.run?.isRecovery || isApiStopped(context);
 
 async function saveCluster(context: Context): Promise<Attempt[]> {
   const made = await backUpCluster(context.pool, context);

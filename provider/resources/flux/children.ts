@@ -56,14 +56,14 @@ export async function awaitFluxChildren(
   const wait = (limit: PodWaitLimit, isChild: (part: Part) => boolean): Promise<void> => {
     const readHeld = followHeldObjects(limit);
     const isAwaited = (part: Part): boolean => isChild(part) && !held.has(fluxObjectTitle(part));
-    let listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
+    let listUnfinished = followUnfinishedChildren(context, root, isAwaited, retry);
     const gate: Gate = {
       what: "Flux applies the tree",
       async look(api) {
         const found = await readHeld(api);
         if ([...found.keys()].some((title) => !held.has(title))) {
           held = new Map([...held, ...found]);
-          listUnfinished = followUnfinishedChildren(root, isAwaited, retry);
+          listUnfinished = followUnfinishedChildren(context, root, isAwaited, retry);
         }
         const left = await listUnfinished(api);
         return left.length === 0 ? undefined : { why: capList(NAMED, left).join("; "), about: [] };
@@ -91,15 +91,20 @@ interface Retry {
  * only one that Flux works on, because the wait goes on at least until that one is done.
  */
 export function followUnfinishedChildren(
+  context: Context,
   root: string,
   isAwaited: (part: Part) => boolean,
   retry: Retry,
 ): (api: ObjectApi) => Promise<string[]> {
   let last: { view: FluxView; left: Trouble[]; until: number } | undefined;
   return async (api) => {
-    if (!last || Date.now() >= last.until || !(await isStillPending(api, last.view, last.left))) {
+    if (
+      !last ||
+      Date.now() >= last.until ||
+      !(await isStillPending(context, api, last.view, last.left))
+    ) {
       const view = await readFlux(api, ["GitRepository", "Kustomization"]);
-      const left = await findUnfinished(api, view, root, isAwaited, retry);
+      const left = await findUnfinished(context, api, view, root, isAwaited, retry);
       last = { view, left, until: Date.now() + RELIST_MS };
     }
     return last.left.map(({ title, what }) => `${title} ${what}`);
@@ -107,18 +112,26 @@ export function followUnfinishedChildren(
 }
 
 /** Reads the last pending Kustomization again. Flux tends to finish that one last. */
-async function isStillPending(api: ObjectApi, view: FluxView, left: Trouble[]): Promise<boolean> {
+async function isStillPending(
+  context: Context,
+  api: ObjectApi,
+  view: FluxView,
+  left: Trouble[],
+): Promise<boolean> {
   const part = view.get(left.findLast(({ state }) => state === "pending")?.title ?? "");
   if (part === undefined) return false;
   const found = await api.get(kustomizationPath(part.metadata.namespace, part.metadata.name));
   if (found === undefined) return false;
   const title = fluxObjectTitle(part);
   const now = new Map(view).set(title, { ...fluxObjectSchema.parse(found), kind: part.kind });
-  return fluxTroublesOfRun(now).some((one) => one.title === title && one.state === "pending");
+  return fluxTroublesOfRun(context, now).some(
+    (one) => one.title === title && one.state === "pending",
+  );
 }
 
 /** Empty also if waiting is useless: one has failed, or Flux works on none. */
 async function findUnfinished(
+  context: Context,
   api: ObjectApi,
   view: FluxView,
   root: string,
@@ -131,7 +144,7 @@ async function findUnfinished(
     .filter((one) => !one.spec.suspend && sourceTitle(one) === sourceTitle(top) && isAwaited(one))
     .map(fluxObjectTitle);
   const troubles = await Promise.all(
-    fluxTroublesOfRun(view).map(async (one) =>
+    fluxTroublesOfRun(context, view).map(async (one) =>
       awaited.includes(one.title) ? retryIfEarly(api, view, one, retry) : one,
     ),
   );

@@ -7,7 +7,6 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { ownCommand } from "../../../contract/commands";
-import { CLAIMS_PENDING_ENV } from "../../../contract/recovery";
 import type { Inputs, State } from "../../../contract/resources/fluxHandOver";
 import { declaration } from "../../../contract/resources/fluxHandOver";
 import { ProviderError, isConnectionLost } from "../../../base/errors";
@@ -136,7 +135,7 @@ async function awaitFlux(context: Context, wanted: Inputs): Promise<[SyncObjects
   await applyFluxBootstrap(limit.bind(context), wanted);
   await awaitGates(context, cluster, {
     name: "Flux",
-    gates: [applied(wanted, readHeld)],
+    gates: [applied(context, wanted, readHeld)],
     limit,
     remedy: `${ownCommand("status")} shows what fails, with a remedy. Follow it, and run up.`,
     place: `cluster ${cluster.config.name}`,
@@ -171,7 +170,7 @@ async function handOver(context: Context, wanted: Inputs): Promise<State> {
  * Requests a reconciliation of both objects, and waits until Flux has handled the requests. Flux
  * handles only the latest request, so this repeats a request that somebody else has replaced.
  */
-function applied(wanted: Inputs, readHeld: HeldReader): Gate {
+function applied(context: Context, wanted: Inputs, readHeld: HeldReader): Gate {
   const requestedAt = new Date().toISOString();
   return {
     what: `Flux has applied ${wanted.revision.slice(0, 12)}`,
@@ -187,8 +186,10 @@ function applied(wanted: Inputs, readHeld: HeldReader): Gate {
       refuseSuspended(wanted, objects);
       const why = pending(wanted, requestedAt, objects);
       if (why === undefined) return undefined;
-      if (isFetched(objects, requestedAt) && waitsForRecovery(wanted, objects)) return undefined;
-      if (isFetched(objects, requestedAt)) await refuseHeld(api, wanted, await readHeld(api));
+      if (isFetched(objects, requestedAt)) {
+        if (waitsForRecovery(context, wanted, objects)) return undefined;
+        await refuseHeld(api, wanted, await readHeld(api));
+      }
       // The message of a failure can quote the secret variables of the tree.
       const mask = hasFailed(objects) ? await readSubstitutionMask(api, []) : String;
       refuseUnbuildable(wanted, requestedAt, objects, mask);
@@ -210,11 +211,11 @@ function podsBehind({ namespace }: Inputs): NotReadySubject[] {
 }
 
 /** `recover` gives the PVCs their data after this run, so no health check of theirs can pass. */
-function waitsForRecovery(wanted: Inputs, objects: SyncObjects): boolean {
+function waitsForRecovery({ run }: Context, wanted: Inputs, objects: SyncObjects): boolean {
+  if (!run?.areClaimsPending) return false;
   const parts = fluxSyncParts(wanted, objects);
   const root = parts.find(({ kind }) => kind === "Kustomization");
-  if (!process.env[CLAIMS_PENDING_ENV] || root === undefined) return false;
-  return isAtHealthCheck(root, indexFluxObjects(parts));
+  return root !== undefined && isAtHealthCheck(root, indexFluxObjects(parts));
 }
 
 const hasFailed = ({ kustomization }: SyncObjects): boolean =>
@@ -227,7 +228,7 @@ function isFetched({ gitRepository }: SyncObjects, requestedAt: string): boolean
 /** Warns if Flux has applied another commit. Somebody may have pushed to the branch since. */
 function reached(context: Context, wanted: Inputs, objects: SyncObjects): State {
   const applied = commitIn(objects.kustomization?.status.lastAppliedRevision ?? "");
-  if (applied !== wanted.revision && !waitsForRecovery(wanted, objects)) {
+  if (applied !== wanted.revision && !waitsForRecovery(context, wanted, objects)) {
     context.log.warning(context.urn, `Flux has applied ${applied}, not ${wanted.revision}`);
   }
   return { status: "ready", revision: wanted.revision, writers: writersIn(wanted, objects) };

@@ -15,7 +15,6 @@ import type { FluxView } from "../../../clients/flux/view";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { plural, shortList } from "../../../contract/plural";
-import { CLAIMS_PENDING_ENV } from "../../../contract/recovery";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
 
@@ -39,9 +38,13 @@ export const fluxKubeApi = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
 
 /** Leaves out the health checks while `recover` has yet to restore claims. It awaits the apps. */
-export function fluxTroublesOfRun(view: FluxView, equal?: ReadonlySet<string>): Trouble[] {
+export function fluxTroublesOfRun(
+  { run }: Pick<Context, "run">,
+  view: FluxView,
+  equal?: ReadonlySet<string>,
+): Trouble[] {
   const troubles = fluxTroubles(view, equal);
-  if (!process.env[CLAIMS_PENDING_ENV]) return troubles;
+  if (!run?.areClaimsPending) return troubles;
   return troubles.filter(({ title }) => {
     const part = view.get(title);
     return part === undefined || !isAtHealthCheck(part, view);
@@ -86,7 +89,7 @@ export async function reportFlux(
 ): Promise<void> {
   const fetched = commitIn(view.get(watched.source)?.status.artifact?.revision ?? "");
   const standing = await compare(context, view, watched, fetched);
-  await warnOfTroubles(context, fluxTroublesOfRun(view, standing?.equal));
+  await warnOfTroubles(context, fluxTroublesOfRun(context, view, standing?.equal));
   const difference = standing && differenceOf(context, watched, standing, fetched);
   if (difference !== undefined) context.log.warning(context.urn, difference);
 }
@@ -139,7 +142,7 @@ function differenceOf(
  */
 export async function reportFluxAfterUp(context: Context, held: HeldObjects): Promise<void> {
   const { log, urn, pool } = context;
-  const all = fluxTroublesOfRun(await readFlux(fluxKubeApi(context)));
+  const all = fluxTroublesOfRun(context, await readFlux(fluxKubeApi(context)));
   const unexplained = all.filter(({ title }) => !held.has(title));
   const busy = unexplained.filter(
     ({ title, state }) => title.startsWith("HelmRelease ") && /pending|blocked/.test(state),

@@ -23,7 +23,6 @@ import { DOCS } from "../../../contract/manual";
 import { capList } from "../../../contract/plural";
 import type { Inputs } from "../../../contract/resources/gitSeed";
 import type { Context } from "../../lifecycle/resource";
-import { inheritedLockHolder } from "../../rollout/lockHolder";
 
 /** The push of the repository, or of one of its submodules. */
 interface Push {
@@ -138,7 +137,7 @@ async function checkPush(
   const current = (await search(files)).filter(isNew);
   const refused = sent.filter((one) => isNew(one) && guarded.has(one.commit));
   // A recovery pushes what the lost cluster has had, and must not wait for a new history.
-  const isRecovery = isFirst && inheritedLockHolder() !== "";
+  const isRecovery = isFirst && context.run?.isRecovery;
   if (!isRecovery && current.length + refused.length > 0) {
     throw await refusal(push, current, refused);
   }

@@ -18,7 +18,6 @@ import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { isWorker } from "../../../contract/names";
 import type { Context } from "../../lifecycle/resource";
-import { inheritedLockHolder } from "../../rollout/lockHolder";
 import { namePinnedClaims } from "./pinnedVolumes";
 import type { PinnedVolume } from "./pinnedVolumes";
 
@@ -29,9 +28,9 @@ export interface WorkerVm {
 }
 
 /** False for a temporary cluster, a forgotten host, and `recover`, which has its own plan. */
-export function guardsDataOn({ pool }: Context, host: string): boolean {
+export function guardsDataOn({ pool, run }: Context, host: string): boolean {
   const isTemporary = pool.cluster().config.isTemporary === true;
-  return !isTemporary && pool.closed(host) !== "forgotten" && inheritedLockHolder() === "";
+  return !isTemporary && pool.closed(host) !== "forgotten" && !run?.isRecovery;
 }
 
 /** Selects those of a worker's bound volumes that a PVC needs, and that its disk may have. */

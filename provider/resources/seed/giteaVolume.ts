@@ -9,7 +9,6 @@ import type { HelmState } from "../../../clients/helm/release";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
-import { inheritedLockHolder } from "../../rollout/lockHolder";
 import { mayGitNodeBeDown } from "../gitSeed/server";
 import { unreadyWorkloads, warnLines } from "../shared/addOns";
 import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "../member/giteaVolume";
@@ -52,8 +51,7 @@ export async function observeGiteaVolume(
   const node = giteaVolumeNode(wanted);
   if (node === undefined) return undefined;
   // Just after a restore, a workload still has the status that it had in the backup.
-  const isInRecovery = inheritedLockHolder() !== "";
-  const isReady = !isInRecovery && unreadyWorkloads(workloads).length === 0;
+  const isReady = !context.run?.isRecovery && unreadyWorkloads(workloads).length === 0;
   if (isReady && !(await mayNodeLackDisk(context, node))) return undefined;
   return findSeedVolumeFault(context, wanted, release);
 }

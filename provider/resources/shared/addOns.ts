@@ -14,7 +14,6 @@ import { listSilentNodes } from "../../../clients/kube/imagePulls";
 import { whyWorkloadNotReady } from "../../../clients/readiness/workloads";
 import { capList, shortList } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
-import { inheritedLockHolder } from "../../rollout/lockHolder";
 
 const MOST = 10;
 /** Rook may have deleted their data with them. */
@@ -91,8 +90,7 @@ export async function warnOfUnready(
   unready: readonly Unmet[],
   remedy: string,
 ): Promise<void> {
-  const isInRecovery = inheritedLockHolder() !== "";
-  if (unready.length === 0 || isInRecovery) return;
+  if (unready.length === 0 || context.run?.isRecovery) return;
   const title = `${name} is not ready: ${unready.map(({ why }) => why).join("; ")}`;
   const down = await workersDown(context);
   if (down.length > 0) {

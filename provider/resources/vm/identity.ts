@@ -5,7 +5,6 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
 import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
-import { RECOVERY_ENV } from "../../../contract/recovery";
 import { makeVmIdentity, parseVmMarks } from "../../../contract/vmMarks";
 import type { VmIdentity, VmMark } from "../../../contract/vmMarks";
 import { contactableHosts } from "../../../observation/guests";
@@ -74,7 +73,7 @@ async function readMarksAfterDestroy(
   vm: VmOnHost,
   onHosts: readonly VmMark[],
 ): Promise<VmMark[]> {
-  if (onHosts.length > 0 || process.env[RECOVERY_ENV]) return [];
+  if (onHosts.length > 0 || context.run?.isRecovery) return [];
   const marks = await readVmMarksInBucket(context, vm).catch((error: unknown) => {
     if (context.signal.aborted) throw error;
     const cause = errorText(error).split("\n")[0] ?? "";
@@ -124,7 +123,7 @@ export async function refuseAbandonedVm(
   const { pool } = context;
   const vm = { name: place.name, host: pool.nameOf(place.host) };
   // `recover` has judged each VM, with the word of the owner.
-  if (process.env[RECOVERY_ENV]) return;
+  if (context.run?.isRecovery) return;
   if (madeInRun.get(pool)?.has(`${vm.host}/${vm.name}`) === true) return;
   const found = findVm(context, await pool.get(vm.host).read(context), vm);
   if (found === undefined) return;

@@ -3,7 +3,7 @@ import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { sha256 } from "../../../base/hash";
 import { awaitRegistrations } from "../../../components/sdk/registration";
-import { COPY_EXPIRES_ENV, COPY_HOLDER_ENV } from "../../../contract/copies";
+import { runSettingsVariable } from "../../../contract/runSettings";
 import { siteFilesForNix } from "../../../site/siteJson";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
@@ -137,8 +137,7 @@ test("each hypervisor of a copy gets its lease", async () => {
   const leaseExpires = "2999-01-01T00:00:00Z";
   const environment = jest.replaceProperty(process, "env", {
     ...process.env,
-    [COPY_HOLDER_ENV]: "pr-17",
-    [COPY_EXPIRES_ENV]: leaseExpires,
+    ...runSettingsVariable({ lease: { holder: "pr-17", expires: leaseExpires } }),
   });
   const { requests } = await registerAll({ ...model, copy: { of: "dev", number: 1 } }).finally(() =>
     environment.restore(),

@@ -1,5 +1,4 @@
 /** A plan refuses an edit that cuts claims off from their data, and names the ways on. */
-import { LOCK_HOLDER_ENV } from "../../../contract/recovery";
 import { operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
 import { members } from "../../remedies/cluster/site";
@@ -14,10 +13,7 @@ const disk = (mountPoint: string) => ({ size: "8GiB", mountPoint });
 const OWN_DISK = { "vms.kw2.volumes.data": disk("/var/openebs") };
 
 let operator: ClusterOperator;
-afterEach(() => {
-  jest.restoreAllMocks();
-  Reflect.deleteProperty(process.env, LOCK_HOLDER_ENV);
-});
+afterEach(() => jest.restoreAllMocks());
 
 const objects = () => operator.machines.api.objects;
 const metadataOf = (name: string) =>
@@ -126,7 +122,7 @@ describe("a worker with the only copy of a PVC", () => {
       "the PVC ends with its pod",
       () => (metadataOf("data").ownerReferences = [{ apiVersion: "v1", kind: "Pod" }]),
     ],
-    ["recover runs", () => (process.env[LOCK_HOLDER_ENV] = "recover")],
+    ["recover runs", () => (operator.stack.settings = { isRecovery: true })],
   ])("may leave if %s", async (_, prepare) => {
     await deploy();
     prepare();

@@ -3,7 +3,6 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CONSENT_ENV } from "../../../contract/consent";
-import { RECOVERY_ENV } from "../../../contract/recovery";
 import { requireConsentToNewCluster } from "../../../provider/resources/k0sCluster/earlierBackups";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import { ClusterOperator } from "../../remedies/cluster/operator";
@@ -34,7 +33,7 @@ test("a backup on a host stops the preview and the up, until its word is given",
 test("a recovery needs no word", async () => {
   const operator = new ClusterOperator();
   operator.machines.backups.push("hv1");
-  process.env[RECOVERY_ENV] = "1";
+  operator.stack.settings = { isRecovery: true };
   await operator.up(ONE);
   await operator.expectEmptyPreview(ONE);
 });

@@ -4,7 +4,6 @@ import { downFluxControllers, fluxTroubles } from "../../../../clients/flux/heal
 import { indexFluxObjects } from "../../../../clients/flux/view";
 import type { FluxKind, Part } from "../../../../clients/flux/view";
 import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import { CLAIMS_PENDING_ENV } from "../../../../contract/recovery";
 import { fluxTroublesOfRun } from "../../../../provider/resources/flux/report";
 
 const [OLD, NEW] = ["main@sha1:old", "main@sha1:new"];
@@ -93,10 +92,8 @@ test("while claims await their data, a health check is no trouble, but a failed 
     part("Kustomization", "unhealthy", ready("False", "HealthCheckFailed")),
     part("Kustomization", "broken", ready("False", "BuildFailed")),
   ]);
-  expect(fluxTroublesOfRun(view)).toHaveLength(3);
-  const env = jest.replaceProperty(process, "env", { [CLAIMS_PENDING_ENV]: "1" });
-  const troubles = fluxTroublesOfRun(view);
-  env.restore();
+  expect(fluxTroublesOfRun({}, view)).toHaveLength(3);
+  const troubles = fluxTroublesOfRun({ run: { areClaimsPending: true } }, view);
   expect(troubles).toMatchObject([{ title: "Kustomization n/broken" }]);
 });
 

@@ -35,12 +35,9 @@ test.each([
 test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
   "only the holder %j recognizes its copy on a host",
   (holder) => {
-    const variables = {
-      PULUMI_MICROVM_COPY_HOLDER: holder,
-      PULUMI_MICROVM_COPY_EXPIRES: "2999-01-01T00:00:00Z",
-    };
-    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = copyLeaseFields(variables);
-    const lease = copyLeaseLabel(variables) ?? "";
+    const settings = { lease: { holder, expires: "2999-01-01T00:00:00Z" } };
+    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = copyLeaseFields(settings);
+    const lease = copyLeaseLabel(settings) ?? "";
     const objects = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
     const reasonFor = (one: string): string | undefined =>
       whyLeftoversMustStay(objects, {

@@ -1,8 +1,9 @@
 /** A colleague's new clone: no selected stack, and perhaps no state. */
 import { mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { CONFIRMATION_FILE_ENV } from "../../../../contract/confirmation";
-import { ASKS_ENV, CONSENT_ENV } from "../../../../contract/consent";
+import { CONSENT_ENV } from "../../../../contract/consent";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
+import { RUN_SETTINGS_ENV } from "../../../../contract/runSettings";
 import { messageWithRemedy } from "../../../../operations/terminal/errors";
 import { END, step, urnOf } from "../plan/eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "../../cli/standIns";
@@ -138,9 +139,10 @@ describe.each([
   function providerAsks(word: string): void {
     const urn = urnOf(type, "a");
     const notice = JSON.stringify({ kind: "question", urn, topic, word, what: "a case" });
+    const isPreview = `printenv ${RUN_SETTINGS_ENV} | grep -q '"isPreview":true'`;
     const script = `case $1 in
-      preview) [ -z "$${ASKS_ENV}" ] || echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
-      up) [ -n "$${ASKS_ENV}" ] || cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
+      preview) ! ${isPreview} || echo '${notice}' >>"$${NOTICES_FILE_ENV}" ;;
+      up) ${isPreview} || cp "$${CONFIRMATION_FILE_ENV}" '${place("confirmed")}' ;;
     esac`;
     writeFileSync(place("before"), script);
   }

@@ -1,8 +1,9 @@
 /** When `up` runs the engine, and what it says before and after that. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { listUnrecorded } from "../../../../operations/plan/unrecorded";
-import { ADOPT_OBJECTS_ENV, CHARTS_NOT_RENDERED } from "../../../../contract/components";
+import { CHARTS_NOT_RENDERED } from "../../../../contract/components";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
+import { RUN_SETTINGS_ENV } from "../../../../contract/runSettings";
 import { END, componentStep, logOf, plain, said, step, urnOf } from "../plan/eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns, vm } from "../../cli/standIns";
 
@@ -163,11 +164,12 @@ describe("an object of the user that the state lacks", () => {
 
   test("is taken over by a setting that lasts one run", async () => {
     const log = place("adopts");
-    writeFileSync(place("before"), `[ $1 != up ] || echo "[$${ADOPT_OBJECTS_ENV}]" >>${log}`);
+    writeFileSync(place("before"), `[ $1 != up ] || printenv ${RUN_SETTINGS_ENV} >>${log}`);
     const provider = { resourcePreEvent: { metadata: { op: "update", urn: PROVIDER } } };
     pulumiPreviews([provider, configMap("create", "a", "a"), configMap("delete", "b", "b"), END]);
     expect(await run("up", "--yes", "--take-over")).toMatchObject({ code: 0 });
-    expect(readFileSync(log, "utf8")).toBe("[1]\n[]\n");
+    const runs = readFileSync(log, "utf8").trim().split("\n");
+    expect(runs.map((line) => line.includes('"adoptsObjects":true'))).toEqual([true, false]);
     expect(ups()[1]).toContain(`--target=${PROVIDER}`);
   });
 

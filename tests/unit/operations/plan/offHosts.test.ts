@@ -1,8 +1,8 @@
 /** `up` while a hypervisor is off, and the options after `--`. */
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { optionsForCommand } from "../../../../operations/pulumi/options";
-import { LEFT_OUT_HOSTS_ENV } from "../../../../contract/leftOutHosts";
 import { NOTICES_FILE_ENV } from "../../../../contract/notices";
+import { RUN_SETTINGS_ENV } from "../../../../contract/runSettings";
 import { END, logOf, said, step, urnOf } from "./eventLog";
 import type { StepParts } from "./eventLog";
 import { calls, place, pulumiPreviews, run, ups, useStandIns } from "../../cli/standIns";
@@ -24,8 +24,9 @@ beforeEach(() => {
   writeFileSync(place("left-out"), "");
   writeFileSync(place("off"), logOf(said("error", WHAT, urnOf("Hypervisor", "hv2"))));
   const script = `case $1 in up | preview)
-    echo "$1:$${LEFT_OUT_HOSTS_ENV}" >>'${place("left-out")}'
-    if [ -z "$${LEFT_OUT_HOSTS_ENV}" ]; then
+    hosts=$(printenv ${RUN_SETTINGS_ENV} | sed -n 's/.*"leftOutHosts":\\["\\([^]]*\\)"].*/\\1/p')
+    echo "$1:$hosts" >>'${place("left-out")}'
+    if [ -z "$hosts" ]; then
       printf '%s\\n' '${JSON.stringify(SILENCE)}' '${JSON.stringify(FAILURE)}' \\
         >>"$${NOTICES_FILE_ENV}"
       [ ! -e '${place("off")}' ] || { cat '${place("off")}' >"$log"; exit 255; }

@@ -5,8 +5,6 @@ import { pause } from "../../../../../base/wait";
 import { readClusterUpload } from "../../../../../clients/backups/check";
 import { readBackupSettings, readRepositoryIds } from "../../../../../clients/backups/installation";
 import { listVolumeClaims } from "../../../../../clients/kube/volumes";
-import { BACKUPS_FOLLOW_ENV } from "../../../../../contract/firstBackups";
-import { RECOVERY_ENV } from "../../../../../contract/recovery";
 import { backUpCluster } from "../../../../../provider/backup/backups";
 import { backUpClaims } from "../../../../../provider/backup/claims";
 import { HostPool } from "../../../../../provider/lifecycle/pool";
@@ -127,8 +125,8 @@ test("it warns without a monitor, and of a trivial passphrase", async () => {
   expect(stack.warnings.join()).toMatch(/empty or trivial[^]*nobody is told/);
 });
 
-test.each([RECOVERY_ENV, BACKUPS_FOLLOW_ENV])("GUARD: with %s, it saves nothing", async (name) => {
-  process.env[name] = "1";
+test.each(["isRecovery", "makesBackups"])("GUARD: with %s, it saves nothing", async (name) => {
+  stack.settings = { [name]: true };
   await stack.up(site());
   expect(openCluster).not.toHaveBeenCalled();
   expect(await stack.preview(site())).toEqual([]);

@@ -23,7 +23,7 @@ async function lookAt({ hasNamespace = true, deadline = Infinity, status = {} })
     patch: (_: string, body: unknown) => Promise.resolve(requests.push(body)),
   };
   const retry = { requestedAt: "now", deadline };
-  const left = await followUnfinishedChildren("Kustomization f/root", () => true, retry)(api);
+  const left = await followUnfinishedChildren({}, "Kustomization f/root", () => true, retry)(api);
   return { left, requests };
 }
 
@@ -72,7 +72,7 @@ describe("among 300 Kustomizations", () => {
       },
     };
     const retry = { requestedAt: "now", deadline: 0 };
-    const follow = followUnfinishedChildren("Kustomization f/app0", () => true, retry);
+    const follow = followUnfinishedChildren({}, "Kustomization f/app0", () => true, retry);
     return { statuses, counts, look: () => follow(api) };
   }
 

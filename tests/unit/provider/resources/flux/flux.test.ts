@@ -10,7 +10,6 @@ import { parseYamlStream } from "../../../../../clients/kube/yamlDocuments";
 import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
 import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
 import { fluxHandOverResource } from "../../../../../provider/resources/flux/handOver";
-import { CLAIMS_PENDING_ENV } from "../../../../../contract/recovery";
 import { WAITING, waitingPod, webWithImage } from "../../../clients/apps/stuckPods";
 import { identity } from "../../../clients/kube/apiServer";
 import { FakeApi } from "../../../clients/kube/fakeApi";
@@ -96,10 +95,8 @@ describe("FluxHandOver", () => {
     const conditions = [{ type: "Healthy", status: "Unknown" }];
     const spec = { sourceRef: { kind: "GitRepository", name: "flux-system" } };
     reconciles({ spec, status: { conditions, lastAttemptedRevision: `main@sha1:${COMMIT}` } });
-    const env = jest.replaceProperty(process, "env", { [CLAIMS_PENDING_ENV]: "1" });
-    const state = await fluxHandOverResource
-      .converge(context(), wanted, undefined, undefined)
-      .finally(() => env.restore());
+    const recovering = { ...context(), run: { areClaimsPending: true } };
+    const state = await fluxHandOverResource.converge(recovering, wanted, undefined, undefined);
     expect(state).toMatchObject({ status: "ready", revision: COMMIT });
     expect(said.filter((text) => text.startsWith("warning"))).toEqual([]);
   });

@@ -2,7 +2,6 @@
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
 import { errorText } from "../../../../../contract/errors";
-import { LOCK_HOLDER_ENV } from "../../../../../contract/recovery";
 import type { State } from "../../../../../contract/resources/gitSeed";
 import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
 import { UserRepository, contextWith, startBench } from "../../../clients/git/gitServers";
@@ -115,8 +114,8 @@ test("a new cluster only warns of a corrected mistake in the history of a remote
 test("a recovery only warns of plain text that the history has", async () => {
   cover();
   commitSecret("canary");
-  process.env[LOCK_HOLDER_ENV] = "recover";
-  await push().finally(() => Reflect.deleteProperty(process.env, LOCK_HOLDER_ENV));
+  const context = { ...contextWith(bench.cluster, said), run: { isRecovery: true } };
+  await gitSeedResource.converge(context, bench.user.inputs(), undefined, undefined);
   expect(said.join("\n")).toContain("has a Secret in plain text");
 });
 

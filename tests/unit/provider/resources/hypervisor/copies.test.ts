@@ -82,8 +82,7 @@ test("a copy stays away from VMs without a claim", () => {
 
 test("the refusal of a reboot names holder and expiry, as text", () => {
   const text = copyLeaseLabel({
-    PULUMI_MICROVM_COPY_HOLDER: 'a"\n\u001b[2J<{%reset%}>',
-    PULUMI_MICROVM_COPY_EXPIRES: "2030-01-01T00:00:00Z",
+    lease: { holder: 'a"\n\u001b[2J<{%reset%}>', expires: "2030-01-01T00:00:00Z" },
   });
   const lease = Buffer.from(text ?? "").toString("base64");
   const facts = host({ "dev-1": { copy: { of: "dev", clusters: [], lease } } });

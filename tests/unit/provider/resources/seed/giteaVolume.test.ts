@@ -1,5 +1,4 @@
 /** When a refresh looks at Gitea's disk. tests/kube/giteaVolume.test.ts has what follows. */
-import { LOCK_HOLDER_ENV } from "../../../../../contract/recovery";
 import {
   findGiteaVolumeFault,
   nodePinnedInValues,
@@ -12,9 +11,13 @@ afterEach(() => jest.restoreAllMocks());
 test("in a recovery, a workload that seems ready does not vouch for its volume", async () => {
   jest.mocked(nodePinnedInValues).mockReturnValue("kw1");
   jest.mocked(findGiteaVolumeFault).mockResolvedValue({ kind: "gone" });
-  const observe = () =>
-    observeGiteaVolume({}, { owner: "pulumi", values: "{}" }, {}, { workloads: [] });
-  expect(await observe()).toBeUndefined();
-  jest.replaceProperty(process, "env", { [LOCK_HOLDER_ENV]: "recover" });
-  expect(await observe()).toEqual({ kind: "gone" });
+  const observe = (isRecovery: boolean) =>
+    observeGiteaVolume(
+      { run: { isRecovery } },
+      { owner: "pulumi", values: "{}" },
+      {},
+      { workloads: [] },
+    );
+  expect(await observe(false)).toBeUndefined();
+  expect(await observe(true)).toEqual({ kind: "gone" });
 });

@@ -1,5 +1,4 @@
 /** The warning about an add-on whose pods are not ready. */
-import { LOCK_HOLDER_ENV } from "../../../../../contract/recovery";
 import { warnOfUnready } from "../../../../../provider/resources/shared/addOns";
 
 const node = (name: string, status: string) => ({
@@ -7,13 +6,23 @@ const node = (name: string, status: string) => ({
   status: { conditions: [{ type: "Ready", status }] },
 });
 
-async function warningWith(status: string, running = true, closed?: string): Promise<string[]> {
+async function warningWith(
+  status: string,
+  running = true,
+  closed?: string,
+  run = {},
+): Promise<string[]> {
   const warnings: string[] = [];
   const members = { kw1: { host: "hv1" }, kw2: { host: "hv2", hostName: "second", running } };
   const list = () => Promise.resolve([node("kw1", "True"), node("second", status)]);
   const cluster = { config: { members }, objects: () => ({ list }) };
   const log = { warning: (_: string, text: string) => warnings.push(text), notice: jest.fn() };
-  const context = { urn: "", log, pool: { closed: () => closed, releases: () => ({ cluster }) } };
+  const context = {
+    urn: "",
+    log,
+    run,
+    pool: { closed: () => closed, releases: () => ({ cluster }) },
+  };
   await warnOfUnready(context, "gitea", [{ why: "0 of 1", about: [] }], "Replace its claim.");
   return warnings;
 }
@@ -37,6 +46,5 @@ test("a host that the run leaves out gives all add-ons one warning, without advi
 });
 
 test("a recovery, in which no lost node is left to blame, advises no change", async () => {
-  const env = jest.replaceProperty(process, "env", { [LOCK_HOLDER_ENV]: "recover" });
-  expect(await warningWith("True").finally(() => env.restore())).toEqual([]);
+  expect(await warningWith("True", true, undefined, { isRecovery: true })).toEqual([]);
 });
