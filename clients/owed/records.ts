@@ -18,15 +18,14 @@ import type { Limits } from "../../base/wait";
 import { fromJson } from "../../contract/json";
 import { owedDataSchema } from "../../contract/owedData";
 import type { OwedData } from "../../contract/owedData";
-import { ApiFailure, isConflict } from "../kube/failure";
+import { POLICIES_API, POLICY_BINDINGS_API, writeAdmissionObject } from "../kube/admissionPolicy";
+import { ApiFailure } from "../kube/failure";
 import { ONE_PAGE, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, KubeRestClient, ObjectApi } from "../kube/objectClient";
 import { PV_API, patchObject, pvcTitle } from "../kube/volumes";
 import type { PvcName } from "../kube/volumes";
 
-const ADMISSION_API = "/apis/admissionregistration.k8s.io/v1";
-const POLICIES_API = `${ADMISSION_API}/validatingadmissionpolicies`;
-export const OWED_DATA_API = `${ADMISSION_API}/validatingadmissionpolicybindings`;
+export const OWED_DATA_API = POLICY_BINDINGS_API;
 const POLICY = "pulumi-microvm-owed-data";
 /** Labels a record. The annotation of the same name has the `OwedData`. */
 const OWED = "pulumi-microvm/owed-data";
@@ -88,12 +87,7 @@ export async function oweData(
 ): Promise<OwedRecord[]> {
   if (all.length === 0) return [];
   const { objects } = work;
-  await objects
-    .create(POLICIES_API, { metadata: { name: POLICY }, spec: POLICY_SPEC })
-    .catch((error: unknown) => {
-      if (!isConflict(error)) throw error;
-      return patchObject(objects, `${POLICIES_API}/${POLICY}`, { spec: POLICY_SPEC });
-    });
+  await writeAdmissionObject(objects, POLICIES_API, POLICY, POLICY_SPEC);
   const found = await Promise.all(all.map(({ claim }) => getOwedData(objects, claim)));
   // If one PVC begins anew, the app may have written to the filled volumes of the others.
   const isRepeat = found.every(Boolean);

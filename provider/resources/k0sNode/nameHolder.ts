@@ -11,7 +11,11 @@
  * in, after a renewal as after a restore. A Node without the label admits each kubelet of its name.
  */
 import { listFoundVms } from "../../../observation/namesakes/survey";
-import { isConflict } from "../../../clients/kube/failure";
+import {
+  POLICIES_API,
+  POLICY_BINDINGS_API,
+  writeAdmissionObject,
+} from "../../../clients/kube/admissionPolicy";
 import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { KubeNode } from "../../../clients/kube/objects";
 import { patchObject } from "../../../clients/kube/volumes";
@@ -20,7 +24,6 @@ import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "./state";
 import { findVm } from "./vm";
 
-const ADMISSION_API = "/apis/admissionregistration.k8s.io/v1";
 const POLICY = "pulumi-microvm-replaced-workers";
 const GENERATION_LABEL = "pulumi-microvm/generation";
 const KUBELET_ANNOTATION = "pulumi-microvm/kubelet";
@@ -74,17 +77,8 @@ const BINDING_SPEC = {
 
 /** The policy does nothing until a worker has written its generation. */
 export async function denyReplacedWorkers(objects: KubeRestClient): Promise<void> {
-  const specs = {
-    validatingadmissionpolicies: POLICY_SPEC,
-    validatingadmissionpolicybindings: BINDING_SPEC,
-  };
-  for (const [resource, spec] of Object.entries(specs)) {
-    const path = `${ADMISSION_API}/${resource}`;
-    await objects.create(path, { metadata: { name: POLICY }, spec }).catch((error: unknown) => {
-      if (!isConflict(error)) throw error;
-      return patchObject(objects, `${path}/${POLICY}`, { spec });
-    });
-  }
+  await writeAdmissionObject(objects, POLICIES_API, POLICY, POLICY_SPEC);
+  await writeAdmissionObject(objects, POLICY_BINDINGS_API, POLICY, BINDING_SPEC);
 }
 
 /**
