@@ -71,6 +71,7 @@ async function holdName(guest: string): Promise<string> {
     .replace("=/etc/pulumi-microvm/generation", `=${guest}/generation`)
     .replaceAll("/run/k0s/", `${guest}/run/`)
     .replace("RUN=/run/pulumi-microvm", `RUN=${guest}`)
+    .replace('systemctl is-active --quiet "$k0s_service"', "true")
     .replace("sleep 5\ndone", "break\ndone");
   return (await run("sh", ["-c", script], { timeout: 50_000 })).stderr;
 }

@@ -1,4 +1,4 @@
-# needs: k0s
+# needs: k0s kubelet-login
 # ExecStart of k0s-name-holder.service on each worker. If a recovery has made this VM, it writes its
 # generation and the ID of its kubelet's certificate on its Node. From then on, the API refuses the
 # kubelet of the VM that it has replaced: provider/resources/k0sNode/nameHolder.ts.
@@ -6,24 +6,16 @@
 # The worker does that itself, because its kubelet renews the certificate while no command runs.
 GENERATION_FILE=/etc/pulumi-microvm/generation
 CREDENTIAL_ID='.status.userInfo.extra.authentication\.kubernetes\.io/credential-id[0]'
-
-as_kubelet() {
-  # With a node-local load balancer, the server in kubelet.conf may be a dead controller.
-  for kubeconfig in /run/k0s/nllb/kubeconfig.yaml /run/k0s/kubelet-direct.conf \
-    "$k0s_data/kubelet.conf"; do
-    if [ -f "$kubeconfig" ]; then break; fi
-  done
-  KUBECONFIG=$kubeconfig run_k0s 20 kubectl --cache-dir="$RUN/name-holder" "$@"
-}
+CACHE=--cache-dir=$RUN/name-holder
 
 # hold_name GENERATION: the API refuses it if the Node has a higher one.
 hold_name() {
-  login=$(as_kubelet auth whoami \
+  login=$(as_kubelet 20 "$CACHE" auth whoami \
     --output="jsonpath={.status.userInfo.username} {$CREDENTIAL_ID}") || return
   node=${login% *}
   credential=${login#* }
   [ -n "$credential" ] || return
-  as_kubelet patch node "${node#system:node:}" --type=merge --patch="{\"metadata\":{
+  as_kubelet 20 "$CACHE" patch node "${node#system:node:}" --type=merge --patch="{\"metadata\":{
     \"labels\":{\"pulumi-microvm/generation\":\"$1\"},
     \"annotations\":{\"pulumi-microvm/kubelet\":\"$credential\"}}}" >/dev/null
 }
