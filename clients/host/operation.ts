@@ -9,6 +9,9 @@ import type { SshTransport } from "../ssh/transport";
 import { PollAgain, Wait, poll } from "../../base/wait";
 import type { Limits } from "../../base/wait";
 
+/** TimeoutStopSec of the unit limits the stop of a VM. After this time we only stop waiting. */
+export const VM_STOP_SECONDS = 900;
+
 /** The context of a call: the resource, the deadline, and the cancellation. */
 export interface Call extends Limits {
   urn: string;

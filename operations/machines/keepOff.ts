@@ -1,6 +1,7 @@
 /** `pulumi-microvm keep-off`: stops the old VMs of a returned host, now and at each boot. */
 import { parseRecord } from "../../base/record";
 import { LAST_WRITES_REMEDY } from "../../base/remedies";
+import { VM_STOP_SECONDS } from "../../clients/host/operation";
 import { ownCommand } from "../../contract/commands";
 import { list } from "../../contract/plural";
 import { nameField } from "../../contract/resources/fields";
@@ -12,8 +13,6 @@ import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
 import { withReturnedHost } from "./returnedHost";
 import type { ReturnedHost } from "./returnedHost";
-
-const STOP_SECONDS = 900;
 
 export interface KeepOffFlags extends StackFlags {
   confirm?: string;
@@ -83,6 +82,6 @@ async function keepVmOff(host: ReturnedHost, vm: string): Promise<void> {
   const { machineId } = facts;
   await client.operate(
     { ...call, urn },
-    { script: "microvm-keep-off", machineId, parameters: { name: vm }, seconds: STOP_SECONDS },
+    { script: "microvm-keep-off", machineId, parameters: { name: vm }, seconds: VM_STOP_SECONDS },
   );
 }

@@ -8,6 +8,7 @@
  * import again and delete the old resource. The provider removes nothing that is still registered.
  */
 import { parseUrn, urnStackPrefix } from "../../../base/urn";
+import { VM_STOP_SECONDS } from "../../../clients/host/operation";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -17,7 +18,7 @@ import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { vmMoveRecord } from "../../../clients/host/vmPlace";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
-import { VM_STOP_SECONDS, slotParameters } from "./start";
+import { slotParameters } from "./start";
 import { RENAMING_STATUS, type VmSpec } from "./state";
 import { refuseReplaced } from "../shared/replacedImages";
 

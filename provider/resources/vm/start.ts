@@ -3,6 +3,7 @@ import { PartialFailure, ProviderError, asError, hasReason, errorText } from "..
 import { awaitGuestSsh } from "../../../clients/host/guest";
 import type { GuestWaitContext } from "../../../clients/host/guest";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { VM_STOP_SECONDS } from "../../../clients/host/operation";
 import { vmJournalTail } from "../../../clients/host/reads";
 import { PollAgain, poll, within } from "../../../base/wait";
 import { printable } from "../../../base/printable";
@@ -65,8 +66,6 @@ export async function withJournal(context: Context, wanted: VmSpec, error: Error
   return [errorText(error), ...tail.map((line) => `  | ${printable(line)}`), ...more].join("\n");
 }
 
-/** TimeoutStopSec of the unit limits a stop. After this time the provider only stops waiting. */
-export const VM_STOP_SECONDS = 900;
 /** If an earlier run began the start, its time may have passed: try once for a short time. */
 const LOOK_SECONDS = 60;
 /** A hypervisor that was reachable all the time answers within this time after the deadline. */

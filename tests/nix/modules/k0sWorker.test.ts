@@ -4,7 +4,7 @@ import { constants } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../lab/paths";
-import { VM_STOP_SECONDS } from "../../../provider/resources/vm/start";
+import { VM_STOP_SECONDS } from "../../../clients/host/operation";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 
