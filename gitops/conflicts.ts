@@ -3,6 +3,7 @@
  * it is in the tree, Flux changes what Pulumi has created, and deletes the object when it leaves
  * the tree.
  */
+import { helmReleaseNames } from "../clients/helm/helmReleases";
 import type { AddOnName } from "../contract/gitops";
 import type { SeedRelease } from "../contract/resources/seed";
 import type { GitOpsModel } from "../site/gitops/model";
@@ -23,7 +24,7 @@ import type { ObjectKey, TreeObject } from "./tree/objects";
 import { formatFault } from "./releases/fault";
 import type { TreeFault } from "./releases/fault";
 import { fluxInstanceSyncFaults } from "./releases/fluxInstance";
-import { isHelmRelease, helmReleaseNames } from "./releases/release";
+import { isHelmRelease } from "./releases/release";
 import type { ResolvedSeed } from "./seeds";
 import type { FluxTreeContext } from "./releases/context";
 

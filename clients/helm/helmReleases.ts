@@ -6,12 +6,35 @@ import { fluxWriterIn } from "../flux/writers";
 
 export const HELM_RELEASES_PATH = "/apis/helm.toolkit.fluxcd.io/v2/helmreleases";
 
+const text = z.string().catch("");
+const statedNames = z
+  .object({ releaseName: text, targetNamespace: text, storageNamespace: text })
+  .catch({ releaseName: "", targetNamespace: "", storageNamespace: "" });
+
+export interface HelmReleaseNames {
+  /** Before `shortenReleaseName`. */
+  releaseName: string;
+  /** Where Helm installs it. */
+  namespace: string;
+  storageNamespace: string;
+}
+
+/** The names of a HelmRelease, with the defaults of helm-controller (GetReleaseName). */
+export function helmReleaseNames(
+  { namespace, name }: { namespace: string; name: string },
+  { spec }: { spec?: unknown },
+): HelmReleaseNames {
+  const { releaseName, targetNamespace, storageNamespace } = statedNames.parse(spec);
+  return {
+    releaseName: releaseName || (targetNamespace ? `${targetNamespace}-${name}` : name),
+    namespace: targetNamespace || namespace,
+    storageNamespace: storageNamespace || namespace,
+  };
+}
+
 const helmRelease = z.object({
   spec: z
     .object({
-      releaseName: z.string().default(""),
-      targetNamespace: z.string().default(""),
-      storageNamespace: z.string().default(""),
       suspend: z.boolean().default(false),
       kubeConfig: z.unknown().optional(),
     })
@@ -50,27 +73,28 @@ export function parseHelmRelease(object: KubeObject): HelmRelease | undefined {
   const { name, namespace, labels } = object.metadata;
   const { spec, status } = helmRelease.parse(object);
   if (spec.kubeConfig !== undefined) return undefined;
-  const { targetNamespace, storageNamespace } = spec;
+  const { releaseName, storageNamespace } = helmReleaseNames(object.metadata, object);
   const made = (status?.history ?? []).filter((one) =>
     ["deployed", "superseded"].includes(one.status),
   );
   return {
     namespace,
     name,
-    releaseName: shortened(spec.releaseName || [targetNamespace, name].filter(Boolean).join("-")),
-    storageNamespace: storageNamespace || namespace,
+    releaseName: shortenReleaseName(releaseName),
+    storageNamespace,
     isSuspended: spec.suspend,
     writer: fluxWriterIn(labels) ?? "others",
     revisions: made.map(({ version }) => version).sort((a, b) => b - a),
   };
 }
 
-const MAX_LENGTH = 53;
+/** Helm's limit. */
+export const MAX_RELEASE_NAME = 53;
 const HASH = 12;
 
 /** Shortens a name in the same way as helm-controller (internal/release/name.go). */
-function shortened(name: string): string {
-  if (name.length <= MAX_LENGTH) return name;
+export function shortenReleaseName(name: string): string {
+  if (name.length <= MAX_RELEASE_NAME) return name;
   const hash = sha256(name).slice(0, HASH);
-  return `${name.slice(0, MAX_LENGTH - HASH - 1)}-${hash}`;
+  return `${name.slice(0, MAX_RELEASE_NAME - HASH - 1)}-${hash}`;
 }

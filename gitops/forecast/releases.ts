@@ -9,8 +9,7 @@
 import { basename, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { parseDocument } from "yaml";
-import { parseHelmRelease } from "../../clients/helm/helmReleases";
-import { parseKubeObject } from "../../clients/kube/objectClient";
+import { helmReleaseNames, shortenReleaseName } from "../../clients/helm/helmReleases";
 import { helmValues } from "../releases/values";
 import { clampPath } from "../tree/artifact";
 import { dig, isTrueAt, listAt, mapAt, textAt } from "../tree/json";
@@ -181,13 +180,11 @@ export const isReleaseDiff = (line: string): boolean =>
 
 /** The name and the namespaces that identify the release for Helm, with Flux's defaults. */
 export function releaseTarget(release: JsonMap) {
-  const { namespace, name } = kubeKey(release);
-  const text = (key: string): string => textAt(release, "spec", key);
-  const spec = { releaseName: text("releaseName"), targetNamespace: text("targetNamespace") };
+  const { releaseName, namespace, storageNamespace } = helmReleaseNames(kubeKey(release), release);
   return {
-    releaseName: parseHelmRelease(parseKubeObject({ metadata: { name }, spec }))?.releaseName,
-    targetNamespace: spec.targetNamespace || namespace,
-    storageNamespace: text("storageNamespace") || namespace,
+    releaseName: shortenReleaseName(releaseName),
+    targetNamespace: namespace,
+    storageNamespace,
   };
 }
 

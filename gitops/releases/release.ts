@@ -4,6 +4,8 @@
  * For a version range, `up` installs the newest version, and only Flux applies later changes of the
  * range.
  */
+import { MAX_RELEASE_NAME, helmReleaseNames } from "../../clients/helm/helmReleases";
+import type { HelmReleaseNames } from "../../clients/helm/helmReleases";
 import { HELM_ACTIONS } from "../../contract/gitops";
 import type { SeedChart } from "../../contract/gitops";
 import type { SeedRelease } from "../../contract/resources/seed";
@@ -98,28 +100,8 @@ function dependenciesOf({ namespace }: TreeObject, object: JsonMap): string[] {
 // Whether helm-controller can adopt what Helm installs before it: the names must agree, and nothing
 // may change the manifests after Helm has rendered them (helm-controller, state.go). Pure.
 
-interface Names {
-  releaseName: string;
-  namespace: string;
-  storageNamespace: string;
-}
-
-/** The release name and the namespaces of a HelmRelease, with Flux's defaults (GetReleaseName). */
-export function helmReleaseNames({ namespace, name }: TreeObject, object: JsonMap): Names {
-  const target = textAt(object, "spec", "targetNamespace");
-  const composed = target === "" ? name : `${target}-${name}`;
-  return {
-    releaseName: textAt(object, "spec", "releaseName") || composed,
-    namespace: target || namespace,
-    storageNamespace: textAt(object, "spec", "storageNamespace") || namespace,
-  };
-}
-
-/** Helm's limit. helm-controller shortens longer names and adds a hash. */
-const MAX_RELEASE_NAME = 53;
-
 /** Helm can use the names, and Flux would not install a second release. */
-const canBeAdopted = ({ releaseName, namespace, storageNamespace }: Names): boolean =>
+const canBeAdopted = ({ releaseName, namespace, storageNamespace }: HelmReleaseNames): boolean =>
   releaseName.length <= MAX_RELEASE_NAME && storageNamespace === namespace;
 
 function pinFaults(release: TreeObject, object: JsonMap): TreeFault[] {

@@ -1,11 +1,13 @@
 /** Observes the volumes, the disks and the backups of the claims. Changes nothing. */
 import { z } from "zod";
 import type { VolumeDirectory } from "../../clients/apps/directories";
+import { helmReleaseNames } from "../../clients/helm/helmReleases";
 import { isVolumeBound, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { dueVolume } from "../../contract/owedData";
 import type { OwedData } from "../../contract/owedData";
 import { isHelmRelease } from "../../gitops/releases/release";
+import { textAt } from "../../gitops/tree/json";
 import type { TreeObject } from "../../gitops/tree/objects";
 import type { Context } from "../../provider/lifecycle/resource";
 import { searchMemberDisks } from "../../observation/directories";
@@ -146,19 +148,17 @@ function withReleasedVolume(
   return volume ? { ...directory, releasedFrom: pvcTitle(volume.spec.claimRef) } : directory;
 }
 
-const helmRelease = z.object({
-  targetNamespace: z.string().optional(),
-  releaseName: z.string().optional(),
-});
-
-export function listReleases(
+/** The names that the pods and PVCs of each release get. */
+export async function listReleases(
   objects: readonly TreeObject[],
 ): Promise<NonNullable<ClaimFacts["releases"]>> {
-  const releases = objects.filter(isHelmRelease).map(async ({ namespace, name, read }) => {
-    const spec = helmRelease.safeParse((await read()).object["spec"]).data;
-    return { namespace: spec?.targetNamespace ?? namespace, name: spec?.releaseName ?? name };
+  const releases = objects.filter(isHelmRelease).map(async (release) => {
+    const { object } = await release.read();
+    const { namespace, releaseName } = helmReleaseNames(release, object);
+    const override = textAt(object, "spec", "values", "fullnameOverride");
+    return [releaseName, override].filter(Boolean).map((name) => ({ namespace, name }));
   });
-  return Promise.all(releases);
+  return (await Promise.all(releases)).flat();
 }
 
 const claimSpec = z.object({ storageClassName: z.string().optional() }).catch({});

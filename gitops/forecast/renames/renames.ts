@@ -225,7 +225,7 @@ async function listMovesOfRelease(
     .filter((source) => own.includes(idOf(source.ref)))
     .map((source) => ({ source, to: claimRef(targetNamespace, source.ref.name) }));
   if (moves.length === 0 || isReleaseIn(object, old, targetNamespace)) return moves;
-  const remedy = `Set spec.releaseName: ${releaseTarget(old).releaseName ?? ""}`;
+  const remedy = `Set spec.releaseName: ${releaseTarget(old).releaseName}`;
   words.refuse(ref, "cannot follow the PVCs of a chart to another release name", remedy);
   return [];
 }

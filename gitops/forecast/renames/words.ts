@@ -38,7 +38,7 @@ export const annotationOf = (object: JsonMap | undefined, key: string): string =
 /** Names an object by what decides about its PVCs. For a HelmRelease, that is Helm's release. */
 export function identityOf(object: JsonMap): string {
   if (!isKind(kubeKey(object), HELM_RELEASE)) return objectLabel(kubeKey(object));
-  const { targetNamespace, releaseName = "" } = releaseTarget(object);
+  const { targetNamespace, releaseName } = releaseTarget(object);
   return `release ${targetNamespace}/${releaseName}`;
 }
 

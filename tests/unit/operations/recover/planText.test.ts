@@ -166,9 +166,12 @@ test("a release is known by the name and the namespace that its pods get", async
   const objects = [
     release("a", {}),
     release("b", { targetNamespace: "wiki", releaseName: "docs" }),
+    release("c", { targetNamespace: "shop", values: { fullnameOverride: "db" } }),
   ];
   expect(await listReleases(objects)).toEqual([
     { namespace: "flux-system", name: "a" },
     { namespace: "wiki", name: "docs" },
+    { namespace: "shop", name: "shop-c" },
+    { namespace: "shop", name: "db" },
   ]);
 });
