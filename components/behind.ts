@@ -15,6 +15,7 @@ import { mapAt, textAt } from "../gitops/tree/json";
 import { isKustomization, isSame, kubeKey } from "../gitops/tree/objects";
 import { CLUSTER_SECRETS, SETTINGS_MAP } from "../gitops/tree/pulumiObjects";
 import type { SiteModel } from "../site/model";
+import { siteTraits } from "../site/traits";
 import { kubeApiViaProvider } from "./gitops/clusterAccess";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { loadedSiteFile } from "./project/project";
@@ -80,8 +81,7 @@ export class StaleCheckoutGuard {
   }
 
   private async compareLocally(): Promise<string[]> {
-    // A copy tests any commit, and its data is temporary.
-    if (this.model.copy !== undefined) return [];
+    if (!siteTraits(this.model).followsBranch) return [];
     if (this.paths.siteFile === undefined && this.paths.tree === undefined) return [];
     const removed = await findRemovals(this.gitOps);
     if (removed.length === 0) return [];

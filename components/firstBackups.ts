@@ -2,6 +2,7 @@
 import { BACKUP_SECRETS } from "../contract/backups";
 import type { ResourceInputs } from "../contract/resources";
 import type { SiteModel } from "../site/model";
+import { siteTraits } from "../site/traits";
 import { resourceClass } from "./sdk/managed";
 import type { ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";
@@ -10,13 +11,13 @@ class FirstBackups extends resourceClass("FirstBackups")<
   ResourceArgs<ResourceInputs<"FirstBackups">>
 > {}
 
-/** Does nothing for a site without a bucket, and for a temporary cluster. */
+/** Does nothing for a site without a bucket, or that cannot be recovered. */
 export function registerFirstBackups(
-  { cluster, copy }: SiteModel,
+  model: SiteModel,
   options: pulumi.CustomResourceOptions,
 ): void {
-  const bucket = cluster?.backup?.bucket?.address;
-  if (bucket === undefined || copy !== undefined) return;
+  const bucket = model.cluster?.backup?.bucket?.address;
+  if (bucket === undefined || !siteTraits(model).isRecoverable) return;
   const hasMonitor = new pulumi.Config().getSecret(BACKUP_SECRETS.pingUrl) !== undefined;
   new FirstBackups("backups", { bucket, hasMonitor }, options);
 }

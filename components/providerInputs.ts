@@ -1,9 +1,11 @@
 /** The provider's configuration for a site. Pure, so that the CLI needs no SDK for it. */
+import { recoverabilityInput } from "../contract/lifetime";
 import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../contract/names";
 import type { ClusterConfig, HostConfig } from "../contract/resources/config";
 import { clusterBackupRecipients } from "../site/cluster/recipients";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
+import { siteTraits } from "../site/traits";
 
 /** The input `hosts` of the provider, as JSON. */
 export function providerHostsJson(hypervisors: HypervisorModel[]): string {
@@ -36,7 +38,7 @@ export function clusterJson(model: SiteModel): string | undefined {
     members: Object.fromEntries(members),
     ...(cluster.running === false && { running: false }),
     maxUnavailable,
-    ...(model.copy !== undefined && { isTemporary: true }),
+    ...(!siteTraits(model).isRecoverable && recoverabilityInput(false)),
     giteaClaim: giteaClaimInSite(model),
     drain,
     backup: backup && recipients.length > 0 ? { recipients, keep: backup.keep } : undefined,

@@ -11,6 +11,7 @@ import { unlessThrown, errorText } from "../contract/errors";
 import { parseValues, sortJsonKeys } from "../contract/json";
 import { siteClusterWarnings } from "./cluster/warnings";
 import { buildCopyModels } from "./copies/models";
+import { checkCopyRules } from "./copies/rules";
 import { absoluteFlakeRef } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import { hostLockOutWarnings, findExampleSshKeys } from "./hypervisor/lockOut";
@@ -205,7 +206,7 @@ function read(
   if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
   const paths = pathsFrom(dirname(resolve(file)));
   const draft = resolveSiteDraft(checked.file, paths);
-  const issues = [...known, ...checked.issues, ...checkSiteRules(draft)];
+  const issues = [...known, ...checked.issues, ...checkSiteRules(draft, checkCopyRules(draft))];
   if (issues.length > 0) return { issues };
   lastContents.set(resolve(file), clean.value);
   const warnings = [

@@ -35,9 +35,11 @@ export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy
     .names.map((name) =>
       resolveHypervisor(file, name, resolveHostNetworks(file, name, networks, vms)),
     );
+  const copies = file.at("copies").ifPresent((place) => read(COPIES_SITE_KEYS, place));
+  const count = copies?.count.value ?? 1;
   const cluster = file
     .at("cluster")
-    .ifPresent((place) => resolveCluster(place, vms, hypervisors, file.at("copies").isStated));
+    .ifPresent((place) => resolveCluster(place, vms, hypervisors, !file.at("copies").isStated));
   const gitOps = file.at("gitops").ifPresent((place) => resolveGitOpsDraft(place, cluster, paths));
   const jumpHosts = file.at("ssh").at("jumpHosts").names;
   return {
@@ -45,7 +47,7 @@ export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy
     ...ssh,
     flake: mapValue(keys.flake, paths.flake),
     onDestroy: optionalInModel(mapValue(keys.onDestroy, (stated) => (copy ? "erase" : stated))),
-    copies: file.at("copies").ifPresent((place) => read(COPIES_SITE_KEYS, place)),
+    copies,
     /** Only if the site was loaded for the stack of a copy. */
     copy,
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
@@ -59,6 +61,16 @@ export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy
       file,
       networks,
       countIssues,
+      /** The stacks that are deployed from this file, with the words that messages need. */
+      stacks: {
+        count,
+        vmsText: count === 1 ? "its VMs" : `the VMs of ${count} temporary clusters`,
+        fewerRemedy: count === 1 ? "" : "lower copies.count, ",
+        canForwardPorts: copies === undefined,
+        /** The settings of which each stack gets its own address. */
+        addressSettings: file.at("copies").at("addresses"),
+        addresses: copies?.addresses.value ?? {},
+      },
       /** Also if it has no tree and skips every seed. */
       gitOps,
       jumpHosts: jumpHosts.flatMap((name) => resolveJumpHost(file, name) ?? []),

@@ -1,7 +1,6 @@
 /** The rules that look at several values together. Pure: a draft in, issues out. */
 import { ipOfCidr, canonicalIp, isIp, isLinkLocal } from "../contract/ip";
 import { checkClusterRules } from "./cluster/rules";
-import { checkCopyRules } from "./copies/rules";
 import { checkGitOpsRules } from "./gitops/rules";
 import { checkHypervisorRules } from "./hypervisor/rules";
 import { checkNetworkRules } from "./network/rules";
@@ -19,8 +18,12 @@ import {
   checkVmRules,
 } from "./vm/rules";
 
-/** Every issue that the schema cannot see, each once: a profile's issue is found in each VM. */
-export function checkSiteRules(draft: SiteDraft): Issue[] {
+/**
+ * Every issue that the schema cannot see, each once: a profile's issue is found in each VM.
+ * `refused`: the keys that this site cannot have. They hide the other issues, which would ask for
+ * more of such keys, as a mac for an import.
+ */
+export function checkSiteRules(draft: SiteDraft, refused: readonly Issue[]): Issue[] {
   // kw10 comes after kw9 here, so that an entry has the fault of its lowest number.
   const vms = draft.vms.toSorted((a, b) => (a.origin.number ?? 0) - (b.origin.number ?? 0));
   const site = { ...draft, vms };
@@ -36,8 +39,6 @@ export function checkSiteRules(draft: SiteDraft): Issue[] {
     ...checkClusterRules(site),
     ...checkGitOpsRules(site),
   ];
-  // Other rules would ask for more of what a copy cannot have, such as a mac for an import.
-  const refused = checkCopyRules(site);
   const issues = refused.length > 0 ? refused : addVmCountIssues(site.vms, all);
   return [...new Map(issues.map((one) => [JSON.stringify([one.path, one.what]), one])).values()];
 }

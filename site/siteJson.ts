@@ -5,6 +5,7 @@ import { isController, isWorker } from "../contract/names";
 import { vrrpRouterId, vrrpPassword } from "./cluster/virtualIp";
 import { clusterBackupRecipients } from "./cluster/recipients";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
+import { siteTraits } from "./traits";
 
 /** The files of the flake's input `site`: name -> text. */
 export function siteFilesForNix(site: SiteModel): Record<string, string> {
@@ -61,12 +62,13 @@ export function renderSiteJson(site: SiteModel): string {
 /**
  * The flake pins our modules on its own. Those that know only version 1 would ignore these keys,
  * and put a VM of a named network into the LAN. They refuse another version. Those that know only
- * version 2 would build the VM of a copy without its entry of `modules.machines`. Before version
+ * version 2 would build a renamed VM without its entry of `modules.machines`. Before version
  * 7, a worker would keep hostPaths in memory, and look for the agent of the backups in the cluster.
  */
-function versionOf({ vms, hypervisors, copy, cluster }: SiteModel): number {
+function versionOf(site: SiteModel): number {
+  const { vms, hypervisors, cluster } = site;
   if (cluster !== undefined) return 7;
-  if (copy !== undefined) return 3;
+  if (siteTraits(site).renamesVms) return 3;
   const newer = [
     ...vms.flatMap((vm) => [vm.card, vm.writableStore, vm.pciDevices, vm.vhost]),
     ...vms.flatMap(({ volumes }) => volumes.find(({ mountPoint }) => mountPoint === "/")),

@@ -23,8 +23,9 @@ import { dig, isTrueAt } from "../../gitops/tree/json";
 import { isEmptyYaml } from "../../gitops/tree/noObjects";
 import type { SiteModel } from "../../site/model";
 import { isImportedMember } from "../../contract/names";
+import type { SiteKind } from "../../site/traits";
 
-export type SiteMachines = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copy" | "copies">;
+export type SiteMachines = Pick<SiteModel, "vms" | "hypervisors" | "cluster"> & SiteKind;
 
 /** Whether the site takes over a running cluster, which may have Flux already. */
 export const isTakeover = ({ vms, cluster }: SiteMachines): boolean =>

@@ -21,16 +21,21 @@ export function readGitOpsInProgram(
 
 /**
  * Checks what the GitOps tree in `directory` was read from. Its faults are warnings in a preview,
- * and an error in an `up`. A copy of a site tests any commit, so it needs no branch.
+ * and an error in an `up`. With `takesAnyCommit`, it needs no branch.
  */
 export async function readCheckoutToPush(
   directory: string,
   source: CheckoutReading,
   followed?: string,
-  isCopy = false,
+  takesAnyCommit = false,
 ): Promise<GitCheckoutState> {
-  const repository = await inspectGitCheckout(directory, source, isCopy ? undefined : followed);
-  if (isCopy) repository.faults = repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT);
+  const repository = await inspectGitCheckout(
+    directory,
+    source,
+    takesAnyCommit ? undefined : followed,
+  );
+  if (takesAnyCommit)
+    repository.faults = repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT);
   refusePush(
     directory,
     repository.faults.filter((fault) => fault !== DETACHED_HEAD_TEXT || !isReview()),

@@ -1,7 +1,7 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
-import { ownProjectCommand } from "../../contract/commands";
+import { siteTraits } from "../../site/traits";
 import * as pulumi from "../sdk/pulumi";
 import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
 import { unlessThrown } from "../../contract/errors";
@@ -69,14 +69,9 @@ export function projectDirectory(): string {
  */
 export function loadSite(file?: string): SiteModel {
   const model = readSiteInProgram(findSite(file), { refusesExamples: true });
-  if (model.copies === undefined || model.copy !== undefined) return model;
-  const stack = pulumi.getStack();
-  const what = `this site deploys only temporary clusters, such as ${stack}-1, and not ${stack}`;
-  const remedy =
-    `run: ${ownProjectCommand(`copy up HOLDER --stack ${stack}`)}. ` +
-    `If ${stack} is a permanent stack, ` +
-    "move the key copies to a site file with another name and other addresses";
-  throw siteIssuesError(model, [{ path: ["copies"], code: "inconsistent", what, remedy }]);
+  const refusal = siteTraits(model).findDeployRefusal(pulumi.getStack());
+  if (refusal !== undefined) throw siteIssuesError(model, [refusal]);
+  return model;
 }
 
 function findSite(file = new pulumi.Config().get("site")): StackSite {

@@ -2,12 +2,13 @@
 import { ipNetwork } from "../../contract/ip";
 import { isImportedMember, isWorker } from "../../contract/names";
 import type { ClusterModel, SiteModel, VmModel } from "../../site/model";
+import type { SiteKind } from "../../site/traits";
 import type { ValueIssue, FaultFormatter } from "../releases/fault";
 import { dig, isTrueAt, scalarText, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import type { TreeObject } from "../tree/objects";
 
-export type SiteTopology = Pick<SiteModel, "vms" | "hypervisors" | "cluster" | "copies">;
+export type SiteTopology = Pick<SiteModel, "vms" | "hypervisors" | "cluster"> & SiteKind;
 
 /** An object, or the values of a release. */
 export interface ManifestOrValues {

@@ -22,6 +22,7 @@ import { shortList } from "../../contract/plural";
 import type { StackObjects } from "../../provider/commands/erase";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
+import { removeCopy } from "../erase/copies/remove";
 import { runEngine } from "../pulumi/engine";
 import { readProjectName } from "../pulumi/config";
 import { parseDeployment } from "../pulumi/stacks";
@@ -75,7 +76,7 @@ export async function eraseHeldCopy(
         "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
     }
-    await terminal.during(`erasing ${stack}`, () => hosts.removeCopy(name, visited));
+    await terminal.during(`erasing ${stack}`, () => removeCopy(hosts, name, visited));
     const [left] = await hosts.objectsOf(name, visited);
     if (left === undefined) return unread;
     const what = `${left.host} still has ${left.paths.join(", ")}`;

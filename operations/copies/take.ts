@@ -14,6 +14,7 @@ import { ownProjectCommand, pulumiCommand, pulumiProjectCommand } from "../../co
 import { copyStackName } from "../../contract/copies";
 import { fromJson } from "../../contract/json";
 import type { StackObjects } from "../../provider/commands/erase";
+import { removeCopy } from "../erase/copies/remove";
 import { Locked } from "../lock/backend";
 import { CliError, EXIT } from "../terminal/errors";
 import { eraseHeldCopy, withCopyHosts } from "./erase";
@@ -93,7 +94,7 @@ async function take(run: CopyRun, copy: Held): Promise<string | undefined> {
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (leftovers.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier temporary cluster has left on the hosts`);
-  await withCopyHosts(run, stack, (hosts, name) => hosts.removeCopy(name));
+  await withCopyHosts(run, stack, (hosts, name) => removeCopy(hosts, name));
   await run.leases.write(copy);
   return undefined;
 }

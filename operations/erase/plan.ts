@@ -1,6 +1,7 @@
 /** What a destroy removes and what it keeps, from the state and the hosts. Pure. */
 import { hostNameNow } from "../../base/configSchema";
 import { isUserResourceUrn, parseUrn } from "../../base/urn";
+import { tenancyRules } from "../../contract/lifetime";
 import { HOST_STATE_DIRECTORY } from "../../contract/names";
 import { isResource, selectResources } from "../pulumi/resources";
 import type { ResourceView } from "../pulumi/resources";
@@ -51,13 +52,21 @@ function leavingResources({ resources, declared = [] }: StackState): StackResour
   return resources.filter(({ urn }) => !retained.includes(urn));
 }
 
-export const hasHypervisorInput = ({ resources }: StackState, input: "erase" | "copyOf"): boolean =>
-  resources.some((one) => isResource(one, "Hypervisor") && one.inputs[input] !== undefined);
+const hypervisorInputs = ({ resources }: StackState): StackResource["inputs"][] =>
+  resources.filter((one) => isResource(one, "Hypervisor")).map(({ inputs }) => inputs);
 
-/** Whether a destroy without `--erase` loses data that a site can protect. A copy has none. */
+/** Whether the state has `onDestroy: erase`. */
+export const erasesOnDestroy = (state: StackState): boolean =>
+  hypervisorInputs(state).some(({ erase }) => erase !== undefined);
+
+/** Whether the end of the stack erases all its data, whatever its site says. */
+export const isAlwaysErased = (state: StackState): boolean =>
+  hypervisorInputs(state).some((inputs) => tenancyRules(inputs).isAlwaysErased);
+
+/** Whether a destroy without `--erase` loses data that a site can protect. */
 export function destroyLosesData(state: StackState): boolean {
-  if (hasHypervisorInput(state, "copyOf")) return false;
-  return hasHypervisorInput(state, "erase") || destroyedVolumes(state).length > 0;
+  if (isAlwaysErased(state)) return false;
+  return erasesOnDestroy(state) || destroyedVolumes(state).length > 0;
 }
 
 /** Sorts the resources and the data of a stack into removed, erased and kept. */

@@ -9,7 +9,7 @@ import { urnLabel } from "../pulumi/urn";
 import type { HostData } from "../../provider/commands/erase";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT } from "../terminal/errors";
-import { destroyedVolumes, hasHypervisorInput } from "./plan";
+import { destroyedVolumes, erasesOnDestroy } from "./plan";
 
 const NAMES_SHOWN = 8;
 
@@ -30,7 +30,7 @@ export function refuseLossAgainstSite(state: StackState, site: SiteModel, erase:
   const fault = findDestroyAgainstSite(
     parseUrn(state.prefix).stack,
     { ...kept, allowsErasure: erase || kept.allowsErasure },
-    { volumes: destroyedVolumes(state), isErased: hasHypervisorInput(state, "erase") },
+    { volumes: destroyedVolumes(state), isErased: erasesOnDestroy(state) },
   );
   if (fault === undefined) return;
   throw new CliError(`${fault.what}; nothing was changed`, EXIT.blocked, fault.remedy);
@@ -43,7 +43,7 @@ export function refuseErasingSparedVms(
   { spared }: ProtectedItems,
 ): void {
   const erased = hosts
-    .filter(({ erasedBy, scope }) => erasedBy !== "nobody" && !scope.isCopy)
+    .filter(({ erasedBy, scope }) => erasedBy !== "nobody" && !scope.hasLease)
     .flatMap(({ listing, scope }) => listing.vms.filter((vm) => !scope.spared?.includes(vm)));
   const names = erased.filter((vm) => spared.includes(vm));
   if (names.length === 0) return;

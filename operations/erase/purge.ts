@@ -7,7 +7,6 @@ import { describeDirectory } from "../../clients/apps/directories";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { isProvisionedName } from "../../clients/kube/volumes";
 import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
-import { parseCopyStackName } from "../../contract/copies";
 import type { Context } from "../../provider/lifecycle/resource";
 import { eraseStrayDirectory, findErasableDirectory } from "../../observation/directories";
 import { isApiStopped } from "../../observation/stoppedCluster";
@@ -21,15 +20,16 @@ import { hostOrphans } from "../stack/orphans";
 import type { Orphan } from "../stack/orphans";
 import { recheckAfterAnswer, findStackProtection, readSiteIfPresent } from "../stack/protection";
 import { toReleasedVolume, withClusterApi } from "../stack/releasedVolumes";
-import type { Stack, StackResource } from "../stack/stack";
+import type { StackResource } from "../stack/stack";
 import type { StackHosts } from "../stack/stackHosts";
 import { JOINED_STATES } from "../stack/stackObserver";
 import { readRecordedState, withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
-import { confirmByTypingName } from "../terminal/question";
 import type { Terminal } from "../terminal/terminal";
 import { warnOfClaimData } from "./claimData";
+import { confirmRemoval } from "./confirmRemoval";
+import { namesOwnCopy, purgeSiteCopy } from "./copies/remove";
 import { warnOfLastWrites } from "./lastWrites";
 import { eraseReleasedVolume, findErasableVolume } from "./releasedVolume";
 import { eraseVmData } from "./vmData";
@@ -79,7 +79,7 @@ async function purgeOne(
     const remedy = `${ownCommand("status")} lists the released volumes.`;
     throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
   }
-  const isStack = name === parseUrn(prefix).stack && parseCopyStackName(name) !== undefined;
+  const isStack = namesOwnCopy(name, prefix);
   if (isStack && (await purgeSiteCopy(terminal, stackHosts, state, flags))) return;
   const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
   // An interruption makes hosts look unreachable.
@@ -123,7 +123,7 @@ async function purgeOrphan(
   warnOfLastWrites(terminal, [orphan]);
   const [vm = ""] = name.split(".");
   if (kind === "volume") await warnOfClaimData(terminal, stackHosts, state, vm);
-  await confirm(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
+  await confirmRemoval(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
   await recheckAfterAnswer(async () =>
     refuseNeeded((await readRecordedState(terminal, flags)) ?? state),
   );
@@ -168,7 +168,7 @@ export async function purgeReleasedVolume(
   const { name: own, claim, size, since } = toReleasedVolume(volume);
   terminal.note(`volume ${own}: ${size} of the former PVC ${claim}, released ${since}`);
   const { stack } = parseUrn(context.urn);
-  await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
+  await confirmRemoval(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
   await terminal.during(`erasing ${own}`, () =>
     withClusterApi(context, own, () => eraseReleasedVolume(objects, context, volume)),
   );
@@ -188,35 +188,11 @@ export async function purgeDirectory(
   );
   terminal.note(describeDirectory(directory));
   const { stack } = parseUrn(context.urn);
-  await confirm(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
+  await confirmRemoval(terminal, { kind: "volume", name, stack }, flags.confirm, context.signal);
   await terminal.during(`erasing ${name}`, () =>
     withClusterApi(context, name, () => eraseStrayDirectory(context, directory)),
   );
   terminal.print(`${directory.vm}: the directory ${name} was erased (stack ${stack})`);
-}
-
-/** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */
-export async function purgeSiteCopy(
-  terminal: Terminal,
-  stackHosts: StackHosts,
-  { resources, prefix }: Pick<Stack, "resources" | "prefix">,
-  flags: Pick<PurgeTargetFlags, "host" | "confirm">,
-): Promise<boolean> {
-  const stack = parseUrn(prefix);
-  const inUse = resources.map(({ outputs }) => outputs.machineId);
-  const all = await terminal.during("looking at the hosts", () => stackHosts.objectsOf(stack));
-  const found = all.filter(
-    ({ host, machineId, isCopy }) =>
-      isCopy && !inUse.includes(machineId) && host === (flags.host ?? host),
-  );
-  if (found.length === 0) return false;
-  for (const { host, paths } of found) terminal.note(`${host}: ${paths.join(", ")}`);
-  const copy = { kind: "copy", name: stack.stack, stack: stack.stack } as const;
-  await confirm(terminal, copy, flags.confirm, stackHosts.signal);
-  const hosts = found.map(({ host }) => host);
-  await terminal.during(`removing ${stack.stack}`, () => stackHosts.removeListedCopy(stack, found));
-  terminal.print(`${hosts.join(", ")}: the temporary cluster ${stack.stack} was erased`);
-  return true;
 }
 
 /**
@@ -302,15 +278,4 @@ export async function refusePurgeOfMember(
     EXIT.failed,
     `${remedy} If the cluster is gone for good, ${REMOVE_CLUSTER_REMEDY}, and run up.`,
   );
-}
-
-async function confirm(
-  terminal: Terminal,
-  { kind, name, stack }: { kind: Orphan["kind"] | "copy"; name: string; stack: string },
-  given: string | undefined,
-  signal: AbortSignal,
-): Promise<void> {
-  const loss = kind === "VM" ? "" : "Its data will be lost. ";
-  const question = `${loss}Type ${name} to remove it from the stack ${stack}: `;
-  await confirmByTypingName(terminal, question, name, given, signal);
 }

@@ -8,6 +8,7 @@ import { GuestHostKey, KEY_FORMAT, SEED_BYTES, guestKeySecretName } from "../../
 import { DOCS } from "../../contract/manual";
 import type { VmModel } from "../../site/model";
 import { didYouMean } from "../../site/parse/issues";
+import { siteTraits } from "../../site/traits";
 import { stackSecrets, setStackSecret } from "../pulumi/config";
 import { pulumiStdout } from "../pulumi/runner";
 import { findVmHostKey } from "../stack/guestKeys";
@@ -41,8 +42,8 @@ export async function guestKeyCommand(
   const secrets = await stackSecrets(flags);
   const state = await readStackState(terminal, flags);
   const config = await hostsConfig(flags, model);
-  // A VM of this name on the hypervisor would belong to another site.
-  const isForCopies = model.copies !== undefined && model.copy === undefined;
+  // Without machines, a VM of this name on the hypervisor would belong to another site.
+  const { hasMachines } = siteTraits(model);
   const choices: Choice[] = [];
   const failures: string[] = [];
   await withHostPool(config, (pool) =>
@@ -50,7 +51,7 @@ export async function guestKeyCommand(
       for (const vm of vms) {
         try {
           const find = (): Promise<ExistingVmHostKey> => findVmHostKey(pool, state, vm, signal);
-          const found = isForCopies ? {} : await terminal.during(`reading ${vm.hypervisor}`, find);
+          const found = hasMachines ? await terminal.during(`reading ${vm.hypervisor}`, find) : {};
           choices.push(choose(vm, secrets, found, flags.fromHost));
         } catch (error) {
           if (signal.aborted) throw error;

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { ownCommand, withoutCommandMarks } from "../../contract/commands";
+import { siteTraits } from "../../site/traits";
 import { openSiteAndEnd } from "../ending/ending";
 import { withJobLock } from "../lock/jobLock";
 import { watchState } from "../pulumi/stacks";
@@ -40,12 +41,8 @@ export function recoverCommand(
 ): Promise<ExitCode> {
   return withStackForRecovery(flags, async (keepStack) => {
     const model = await loadSiteModel(terminal, flags);
-    if (model.copies !== undefined) {
-      failUsage(
-        "a temporary cluster cannot be recovered; make a new one",
-        `See: ${ownCommand("copy --help")}`,
-      );
-    }
+    const refusal = siteTraits(model).recoveryRefusal;
+    if (refusal !== undefined) failUsage(refusal.what, refusal.remedy);
     return runInterruptibly(async (signal) => {
       const site = await openSiteAccess({ terminal, flags, model, signal });
       return withPrivateDirectory((scratch) => recover(site, { ...options, scratch }, keepStack));

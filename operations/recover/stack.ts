@@ -25,17 +25,17 @@ export function withStackForRecovery<T>(
   const hasLogin = isLoggedInToPulumi() || hasOwnBackend(directory);
   const local = `file://${homedir()}`;
   const withStack = async (): Promise<T> => {
-    let isTemporary = await createIfMissing(flags);
+    let removesStack = await createIfMissing(flags);
     try {
       // Otherwise, a wrong passphrase would look like wrong keys of the bucket.
       await stackSecrets(flags);
       return await work(async () => {
-        isTemporary = false;
+        removesStack = false;
         if (!hasLogin) await pulumiStdout({ directory }, ["login", local]);
       });
     } finally {
       // Without --force, Pulumi removes only an empty stack.
-      if (isTemporary) await tryPulumi(flags, ["stack", "rm", "--yes", "--preserve-config"]);
+      if (removesStack) await tryPulumi(flags, ["stack", "rm", "--yes", "--preserve-config"]);
     }
   };
   if (hasLogin) return withStack();

@@ -10,6 +10,7 @@ import { isSiteModule } from "../../base/project";
 import { BACKUP_SECRETS } from "../../contract/backups";
 import { pulumiProjectCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
+import { siteTraits } from "../../site/traits";
 import { tryPulumi } from "../pulumi/runner";
 import { readSelectedStack } from "../pulumi/selection";
 import { withCliTarget, setAdviceTarget } from "../terminal/advice";
@@ -24,7 +25,6 @@ import { hasGeneratedTree, unchanged, addGitOpsToDraft } from "./init/gitops/dra
 import { askWhetherGitOps, ownAppsPath, prepareGitOpsSetup } from "./init/gitops/prepare";
 import type { GitOpsSetup } from "./init/gitops/prepare";
 import type { NewHost } from "./init/hosts";
-import { imageCacheProposal } from "./init/imageCache";
 import { readImportedVms } from "./init/import/importSite";
 import { listInventoryVms } from "./init/inventory/machines";
 import { readInventory } from "./init/inventory/read";
@@ -219,9 +219,11 @@ async function finish(
   const paths = pathsWrittenByInit(request, hosts);
   const packages = packagesToInstall(directory, hasProject);
   const isAddition = request.flags.add === true;
-  // The stack of a site with copies cannot be deployed, so the previous one stays selected.
+  // A stack without machines cannot be deployed, so the previous one stays selected.
   const previous =
-    !isAddition && model.copies && (await readSelectedStack(directory).catch(() => undefined));
+    !isAddition &&
+    !siteTraits(model).hasMachines &&
+    (await readSelectedStack(directory).catch(() => undefined));
   const failures = await setUpProject(terminal, {
     directory,
     project,
@@ -252,7 +254,7 @@ async function finish(
   if (gitOps !== undefined) await commitGitOpsSetup(terminal, request, paths);
   const hasBucket = (bucket ?? model.cluster?.backup?.bucket) !== undefined;
   const hasMonitor = readStackSettings(request).keys.includes(BACKUP_SECRETS.pingUrl);
-  const other = request.otherSites.find((one) => one.model?.copies === undefined)?.stack;
+  const other = request.otherSites.find((one) => siteTraits(one.model).isRecoverable)?.stack;
   const back =
     other === undefined || selected !== stack
       ? ""
@@ -273,11 +275,7 @@ async function finish(
       backups: hasBucket ? { hasMonitor } : undefined,
       ageKeyFile: gitOps !== undefined && existsSync(gitOps.keyFile) ? gitOps.keyFile : undefined,
       secretsFolder: gitOps?.hasOwnApps === true ? ownAppsPath(request.shortStack) : "",
-      copies: model.copies && {
-        stack,
-        keyFile: gitOps?.copiesKeyFile,
-        imageCache: imageCacheProposal(model),
-      },
+      ofRecipe: request.recipe.nextSteps?.(model, stack, gitOps?.testKeyFile),
       hasCluster: model.cluster !== undefined,
       kubeconfig: other && `kubeconfig-${basename(stack)}`,
       firstVm: model.vms[0]?.name,

@@ -5,6 +5,7 @@ import { FORGOTTEN_HOST_REMEDY } from "../../base/remedies";
 import { plural } from "../../contract/plural";
 import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import type { StackSite } from "../../site/stack";
+import { siteTraits } from "../../site/traits";
 import { resolveStack } from "../pulumi/selection";
 import {
   deployedModels,
@@ -71,7 +72,7 @@ async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<Exit
   if (isSiteModule(found.file)) await checkTypes(terminal, found);
   const loaded = readWholeSite(terminal, found, { isStrict: true });
   const models = deployedModels(loaded);
-  // Copies have the same modules, so one evaluation stands for all.
+  // The stacks of a site have the same modules, so one evaluation stands for all.
   const [model = loaded.model] = models;
   for (const warning of outdatedWorkflowWarnings(directory)) terminal.note(`warning: ${warning}`);
   const once = withoutRepeats(terminal);
@@ -86,7 +87,7 @@ async function checkSite(terminal: Terminal, flags: ValidateFlags): Promise<Exit
     );
   }
   const counts = `${plural(hypervisors.length, "hypervisor")}, ${plural(vms.length, "VM")}`;
-  const each = models.length > 1 ? ` in each of ${models.length} temporary clusters` : "";
+  const each = siteTraits(loaded.model).inEachStackText;
   terminal.print(`${found.file}: ${counts}${each}: no errors`);
   if (!flake) return EXIT.done;
   try {

@@ -6,6 +6,7 @@ import type { NewerCommit } from "../../clients/git/behind";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { unlessThrown } from "../../contract/errors";
 import { isApiStopped } from "../../observation/stoppedCluster";
+import { siteTraits } from "../../site/traits";
 import { isResource } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
@@ -40,7 +41,7 @@ async function findNewer(
 ): Promise<NewerCommit | undefined> {
   const site = await siteFile(flags).catch(() => undefined);
   const model = site && unlessThrown(() => readSiteModel(terminal, site));
-  if (model?.copy !== undefined) return undefined;
+  if (!siteTraits(model).followsBranch) return undefined;
   const tree = model?.gitOps?.tree;
   const paths = { siteFile: site?.file, tree: tree?.directory };
   const newer = await findNewerCommit(paths, state.declared ?? []);

@@ -1,6 +1,7 @@
 /** Finds a hypervisor or a VM by its name, in the site file and in the state. */
 import { hostNameNow } from "../../base/configSchema";
 import type { ProviderConfig } from "../../base/configSchema";
+import { siteTraits } from "../../site/traits";
 import { selectResources } from "../pulumi/resources";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
@@ -13,7 +14,7 @@ import type { StackState } from "./state";
 
 export interface VmLocation {
   name: string;
-  /** In a copy: kw1 for dev-2-kw1. */
+  /** In a site that renames its VMs: kw1 for dev-2-kw1. */
   nameInSite?: string | undefined;
   host: string;
   address: string;
@@ -82,8 +83,7 @@ export function resolveMachineAccess(
 
 async function ofSite(terminal: Terminal, flags: StackFlags): Promise<VmInventory> {
   const model = await loadSiteModel(terminal, flags);
-  // Only the copies of such a site have VMs.
-  const vms = model.copies !== undefined && model.copy === undefined ? [] : model.vms;
+  const vms = siteTraits(model).hasMachines ? model.vms : [];
   return {
     config: await hostsConfig(flags, model),
     vms: vms.map(({ name, nameInSite, hypervisor, ip }) => ({

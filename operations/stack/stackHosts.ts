@@ -17,8 +17,6 @@ import {
   findStackData,
   findVmDataOnHost,
   purgeOutdatedImage,
-  eraseCopy,
-  notACopyError,
   findStackObjects,
   removeUnrecorded,
 } from "../../provider/commands/erase";
@@ -28,7 +26,7 @@ import type { Orphan } from "./orphans";
 import type { Stack } from "./stack";
 import { StackObserver } from "./stackObserver";
 
-const PURGE_SECONDS = 3600;
+export const PURGE_SECONDS = 3600;
 
 /** The hosts of a stack. Close it afterwards. */
 export class StackHosts extends StackObserver {
@@ -72,26 +70,6 @@ export class StackHosts extends StackObserver {
    */
   objectsOf(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
     return findStackObjects(this.context(urnPrefixForStack(stack)), this.unforgotten(hosts));
-  }
-
-  /**
-   * Stops and erases what `objectsOf` finds, and returns it. Throws before any change unless all of
-   * it was created as a copy. The caller must hold the stack, so that no `up` of it runs.
-   */
-  async removeCopy(stack: StackName, hosts = this.hostNames()): Promise<StackObjects[]> {
-    const found = await this.objectsOf(stack, hosts);
-    const urn = urnPrefixForStack(stack);
-    const lasting = found.find(({ isCopy }) => !isCopy);
-    if (lasting !== undefined) throw notACopyError(urn, lasting);
-    const context = within(this.context(urn), PURGE_SECONDS);
-    await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
-    return found;
-  }
-
-  async removeListedCopy(stack: StackName, listed: readonly StackObjects[]): Promise<void> {
-    const context = within(this.context(urnPrefixForStack(stack)), PURGE_SECONDS);
-    for (const { host } of listed) await this.pool.get(host).readAgain(context);
-    await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
   }
 
   /** Throws while a member is on another host than the state says. */

@@ -14,6 +14,7 @@ import type { WireMap } from "../../base/wire";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { pulumiProjectCommand } from "../../contract/commands";
 import { NO_IMAGE_IDENTITY } from "../../contract/confirmation";
+import { tenancyRules } from "../../contract/lifetime";
 import { inputs } from "../../contract/resources/hypervisor";
 import { requireMachineId } from "../../observation/machineId";
 import type { OutdatedImage } from "../../observation/outdatedImages";
@@ -32,7 +33,6 @@ import {
 import type { ErasePaths, Scope, StackObjects } from "../resources/hypervisor/stackObjects";
 import type { ResourceInState } from "./recorded";
 
-export { eraseCopy, notACopyError } from "../resources/hypervisor/stackObjects";
 export type { StackObjects } from "../resources/hypervisor/stackObjects";
 export { mayBeClusterMember } from "../resources/microVm/leavingMember";
 
@@ -66,13 +66,14 @@ export async function findStackData(
   };
   const wanted = recorded && inputs.parse(recorded.inputs);
   const ofTenancy = erasureScopeOfTenancy(facts, context.urn);
-  if (wanted?.copyOf !== undefined && ofTenancy.isCopy) return found("provider", ofTenancy);
+  const { isAlwaysErased } = tenancyRules(wanted);
+  if (isAlwaysErased && ofTenancy.hasLease) return found("provider", ofTenancy);
 
   const vms = wanted?.wants.map(({ name }) => name) ?? [];
-  const scope = { isCopy: false, vms, clusters, spared, isRemoved: recorded === undefined };
+  const scope = { hasLease: false, vms, clusters, spared, isRemoved: recorded === undefined };
   if (context.pool.configOf(host).retired) return found("nobody", scope);
-  const stateErases = wanted?.erase !== undefined || wanted?.copyOf !== undefined;
-  if (stateErases && recordedOnDestroy(facts, context.urn) !== "keep") {
+  const stateErases = wanted?.erase !== undefined || isAlwaysErased;
+  if (wanted && stateErases && recordedOnDestroy(facts, context.urn) !== "keep") {
     return found("provider", { ...destroyScope(wanted), spared });
   }
   if (!erase) return found("nobody", scope);
@@ -99,7 +100,7 @@ export async function findVmDataOnHost(
   spared: readonly string[],
 ): Promise<HostData | undefined> {
   const { machineId } = await readOpen(context, host);
-  const scope = { isCopy: false, vms: [], clusters: [], spared, isRemoved: true, only: vm };
+  const scope = { hasLease: false, vms: [], clusters: [], spared, isRemoved: true, only: vm };
   const listing = await listStack(context, host, scope);
   if (listing.vms.length === 0) return undefined;
   return { host, machineId, scope, listing, erasedBy: "command" };

@@ -29,7 +29,7 @@ export function checkLoadBalancer(site: SiteDraft, cluster: ClusterDraft): Issue
   if (ofWorkers.length > 0) return ofWorkers;
   const ofRange = [
     ...checkRangeIsFree(site, cluster, loadBalancer),
-    ...checkAddressesOfCopies(site, loadBalancer),
+    ...checkAddressSettings(site, loadBalancer),
     ...checkNetwork(workers, loadBalancer),
   ].slice(0, 1);
   return [
@@ -58,14 +58,13 @@ function checkWorkers(site: SiteDraft, workers: readonly VmDraft[], path: Path):
   return [networkIssue(path, what, `put all workers into one network, or ${REMOVE}`)];
 }
 
-function checkKind({ copies }: SiteDraft, { name, origin }: VmDraft, path: Path): Issue[] {
+function checkKind(site: SiteDraft, { name, origin }: VmDraft, path: Path): Issue[] {
   const { named } = origin.card;
   const kind = named?.kind.value;
   if (named === undefined || (kind !== "nat" && kind !== "routed")) return [];
   const what = `${name} is in the ${kind} network ${named.name}, so no client gets its ARP answers`;
-  // Copies cannot have forward.
   const way =
-    kind === "nat" && copies === undefined
+    kind === "nat" && site.origin.stacks.canForwardPorts
       ? `: for the nodePort 30080, add { port: 80, to: ${name}, toPort: 30080 } to ` +
         `networks.${named.name}.forward`
       : " at the address of a worker";
@@ -101,17 +100,18 @@ export function checkRangeIsFree(
   return [{ path, code: "not-unique", what, remedy: "use addresses that no machine has" }];
 }
 
-function checkAddressesOfCopies(
+function checkAddressSettings(
   site: SiteDraft,
   { range: { path, value = [] }, addresses }: LoadBalancerDraft,
 ): Issue[] {
+  const { stacks } = site.origin;
   // A name that both keys have has its own issue.
-  return Object.entries(site.copies?.addresses.value ?? {})
+  return Object.entries(stacks.addresses)
     .filter(([name, one]) => value.includes(one) && !Object.hasOwn(addresses.value ?? {}, name))
     .map(([name, address]) => ({
       path,
       code: "not-unique",
-      what: `${address} is also copies.addresses.${name}`,
+      what: `${address} is also ${stacks.addressSettings.path.join(".")}.${name}`,
       remedy: `move ${name} to cluster.loadBalancer.addresses, or use other addresses`,
     }));
 }
@@ -154,7 +154,10 @@ export function checkFixedAddresses({
 }
 
 /** Each setting of the tree has one source. */
-function checkNames({ origin: { file } }: SiteDraft, { addresses }: LoadBalancerDraft): Issue[] {
+function checkNames(
+  { origin: { file, stacks } }: SiteDraft,
+  { addresses }: LoadBalancerDraft,
+): Issue[] {
   const names = Object.keys(addresses.value ?? {});
   const reserved = names
     .filter((name) => BUILT_IN.includes(name))
@@ -163,7 +166,7 @@ function checkNames({ origin: { file } }: SiteDraft, { addresses }: LoadBalancer
       return { path: [...addresses.path, name], code: "reserved", what, remedy: "use another one" };
     });
   const own = [IP_POOL_SETTING, ...names.filter((name) => !BUILT_IN.includes(name))];
-  const repeated = [file.at("gitops").at("settings"), file.at("copies").at("addresses")]
+  const repeated = [file.at("gitops").at("settings"), stacks.addressSettings]
     .flatMap((map) => own.map((name) => map.at(name)))
     .filter(({ value }) => value !== undefined)
     .map(({ path }): Issue => {

@@ -17,7 +17,7 @@ export function resolveCluster(
   place: Cursor,
   vms: readonly VmDraft[],
   hypervisors: readonly HypervisorDraft[],
-  hasCopies: boolean,
+  isRecoverable: boolean,
 ) {
   const { endpoint, sans, virtualIp, virtualRouterId } = read(API, place.at("api"));
   const { pods, services } = read(NETWORKS, place.at("network"));
@@ -27,13 +27,13 @@ export function resolveCluster(
   const front = findApiForwardingHost(hypervisors, controllers, virtual);
   const stated = endpoint.value ?? front?.address ?? virtual;
   const [pods6, services6] = [pods, services].map(({ value = [] }) => familyIp(value, 6));
-  // A copy is made anew, and never restored. An imported controller keeps its own system.
-  const hasTimer = !hasCopies && controllers.some((vm) => vm.import.value !== true);
+  // An imported controller keeps its own system.
+  const hasTimer = isRecoverable && controllers.some((vm) => vm.import.value !== true);
   const keys = read(CLUSTER_KEYS, place);
   const backup = place.at("backup");
   return {
     ...keys,
-    retainVolumes: optionalInModel(withDefault(keys.retainVolumes, !hasCopies)),
+    retainVolumes: optionalInModel(withDefault(keys.retainVolumes, isRecoverable)),
     endpoint: withDefault(endpoint, stated ?? only?.ip.value),
     sans: mapValue(sans, (all) =>
       [...new Set(all.concat(virtual ?? []))].filter((one) => one !== stated).sort(),
@@ -46,7 +46,7 @@ export function resolveCluster(
     dualStack: pods6 && services6 ? { podNetwork: pods6, serviceNetwork: services6 } : undefined,
     loadBalancer: place.at("loadBalancer").ifPresent((stated) => read(LOAD_BALANCER_KEYS, stated)),
     drain: read(DRAIN_SITE_KEYS, place.at("drain")),
-    backup: hasCopies && !backup.isStated ? undefined : resolveBackup(backup, hasTimer),
+    backup: isRecoverable || backup.isStated ? resolveBackup(backup, hasTimer) : undefined,
     origin: { path: place.path, controllers, front, pods, services },
   };
 }

@@ -8,7 +8,7 @@ import type { SiteDraft } from "../resolve";
 import { checkSiteRules } from "../rules";
 import { numbersUpTo } from "../vm/count";
 import { siteFileForCopy, applyCopyNames } from "./resolve";
-import { beyondCount, checkAllCopiesFit } from "./rules";
+import { beyondCount, checkAllCopiesFit, checkCopyRules } from "./rules";
 import { MAX_COPIES } from "./schema";
 
 /**
@@ -44,7 +44,7 @@ function modelsUpTo(
   for (const number of numbersUpTo(count)) {
     const copy = { of, number };
     const draft = resolveSiteDraft(siteFileForCopy(site, number), paths, copy);
-    const issues = checkSiteRules(draft).map((one) => ({
+    const issues = checkSiteRules(draft, checkCopyRules(draft)).map((one) => ({
       ...one,
       what: `in temporary cluster ${number}, ${one.what}`,
     }));

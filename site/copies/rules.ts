@@ -25,8 +25,9 @@ const YEAR_SECONDS = 365 * 86_400;
 
 /** Refuses the keys that a site with `copies` cannot have, and demands those that it needs. */
 export function checkCopyRules(site: SiteDraft): Issue[] {
-  const { copies, cluster, vms, hypervisors, onDestroy, origin } = site;
+  const { copies, cluster, hypervisors, onDestroy, origin } = site;
   if (copies === undefined) return [];
+  const vms = site.vms.toSorted((a, b) => (a.origin.number ?? 0) - (b.origin.number ?? 0));
   const volumes = vms.flatMap((vm) => vm.volumes);
   const refuse = (why: string, keys: (DraftValue<unknown> | undefined)[]): Issue[] =>
     keys.flatMap((one) =>

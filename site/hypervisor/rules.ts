@@ -49,10 +49,10 @@ function checkCapacity(site: SiteDraft, { name, memoryMiB, diskMiB }: Hypervisor
     vm: vm.name,
     mib: sum(vm.volumes.map(({ sizeMiB }) => sizeMiB.value ?? 0)),
   }));
-  const copies = site.copies?.count.value ?? 1;
+  const { stacks } = site.origin;
   return [
-    ...exceeded(memoryMiB, "memory", memory, copies),
-    ...exceeded(diskMiB, "disk", disk, copies),
+    ...exceeded(memoryMiB, "memory", memory, stacks),
+    ...exceeded(diskMiB, "disk", disk, stacks),
   ];
 }
 
@@ -60,14 +60,12 @@ function exceeded(
   { path, value: limit }: DraftValue<number>,
   key: string,
   needs: Need[],
-  copies: number,
+  { count, vmsText, fewerRemedy }: SiteDraft["origin"]["stacks"],
 ): Issue[] {
-  const total = copies * sum(needs.map(({ mib }) => mib));
+  const total = count * sum(needs.map(({ mib }) => mib));
   if (limit === undefined || total <= limit) return [];
   const list = needs.map(({ vm, mib }) => `${vm} ${formatSize(mib)}`).join(", ");
-  const who = copies === 1 ? "its VMs" : `the VMs of ${copies} temporary clusters`;
-  const what = `${who} need ${formatSize(total)}, but ${key} is ${formatSize(limit)} (${list})`;
-  const fewer = copies === 1 ? "" : "lower copies.count, ";
-  const remedy = `${fewer}move a VM, make it smaller, or raise ${key}`;
+  const what = `${vmsText} need ${formatSize(total)}, but ${key} is ${formatSize(limit)} (${list})`;
+  const remedy = `${fewerRemedy}move a VM, make it smaller, or raise ${key}`;
   return [{ path, code: "capacity", what, remedy }];
 }

@@ -20,8 +20,8 @@ export type VolumeDraft = ReturnType<typeof resolveVolume>;
 
 const MAX_LABEL = 16;
 
-/** In a copy, `name` is dev-2-kw1 and `nameInSite` is kw1: site/copies/resolve.ts. */
-const NO_COPY: { nameInSite: string | undefined } = { nameInSite: undefined };
+/** In a site that renames its VMs, `name` is dev-2-kw1 and `nameInSite` is kw1. */
+const NOT_RENAMED: { nameInSite: string | undefined } = { nameInSite: undefined };
 
 /** Reads each VM. Derived MACs are provisional: they depend on the stack (components/macs.ts). */
 export function resolveVms(site: Cursor, members: readonly VmEntry[], nets: readonly NetDraft[]) {
@@ -46,7 +46,7 @@ function resolveVm(site: Cursor, { name, place, number }: VmEntry, networks: rea
   const card = resolveVmNic(ip, { site, vm: place, profile, host, networks });
   return {
     name,
-    ...NO_COPY,
+    ...NOT_RENAMED,
     ...own,
     ...read(VM_PROFILE_KEYS, place, profile),
     ...read(TAP_DEVICE_KEYS, place.at("tap"), profile.at("tap")),

@@ -4,7 +4,7 @@ import { hasIpInSpans, spanSize } from "../../../contract/addressSpans";
 import { list, plural, shortList } from "../../../contract/plural";
 import type { ValueIssue } from "../../releases/fault";
 import { isNatOrRouted } from "../facts";
-import { isInAllCopies } from "./copies";
+import { treeChecks } from "../treeChecks";
 import { ANNOUNCES, IP_POOL_TEMPLATE, hasPoolBlocks, isOn, maySelectService } from "./inventory";
 import type { IpInventory, IpPool, ServiceFault } from "./inventory";
 import { skipsFirstAndLastIp } from "./pools";
@@ -27,7 +27,7 @@ export function ipAssignmentFaults(inventory: IpInventory): ServiceFault[] {
   const ofFixed = served.flatMap((request, index) => {
     const faults = request.fixed.flatMap(({ address, path }) => {
       const problem =
-        ofCopies(request, address, inventory) ??
+        treeChecks(inventory.facts).fixedAddressIssue(request, address, inventory) ??
         askedTwice(request, address, served.slice(0, index)) ??
         (isOpen ? undefined : outsidePools(request, address, inventory));
       return problem ? [{ ...problem, subject: request.subject, path }] : [];
@@ -80,21 +80,6 @@ function howToGetAddresses({ facts, pools, cilium }: IpInventory): string {
     ...(pools.some(({ isOfCilium }) => isOfCilium) ? [] : [`add ${IP_POOL_TEMPLATE} to the tree`]),
     ...(lacksValues ? [`set ${ANNOUNCES.join(".")}: true for Cilium`] : []),
   ]);
-}
-
-function ofCopies(
-  { subject }: ServiceRequest,
-  address: string,
-  { facts }: IpInventory,
-): ValueIssue | undefined {
-  if (!isInAllCopies(subject, address, facts)) return undefined;
-  const key = facts.cluster.loadBalancer ? "cluster.loadBalancer.addresses" : "copies.addresses";
-  return {
-    what:
-      `all ${facts.copies?.count ?? 0} temporary clusters ` +
-      `would ask for the same fixed address`,
-    remedy: `name it in ${key}, and use that variable`,
-  };
 }
 
 const haveOneKey = (a: ServiceRequest, b: ServiceRequest): boolean =>

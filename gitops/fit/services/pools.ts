@@ -6,7 +6,7 @@ import type { ValueIssue } from "../../releases/fault";
 import { dig, isTrueAt } from "../../tree/json";
 import { kubeKey } from "../../tree/objects";
 import { vmCidrs } from "../facts";
-import { isInAllCopies } from "./copies";
+import { treeChecks } from "../treeChecks";
 import { IP_POOL_TEMPLATE, hasPoolBlocks } from "./inventory";
 import type { IpBlock, IpInventory, IpPool, ServiceFault } from "./inventory";
 
@@ -20,7 +20,7 @@ export function ipPoolFaults(pools: readonly IpPool[], inventory: IpInventory): 
         malformed(block) ??
         ofWorker(block, pool, inventory) ??
         ofNetwork(block, pool, inventory) ??
-        ofCopies(block, pool, inventory) ??
+        treeChecks(inventory.facts).poolBlockIssue(block, pool, inventory) ??
         overlapping(block, pool.blocks.slice(0, position), pools.slice(0, index));
       return problem ? [{ ...problem, subject: pool.subject, path: block.path }] : [];
     });
@@ -80,21 +80,6 @@ function ofNetwork(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueI
   return {
     what: "a Service can take the network or broadcast address of the workers' network",
     remedy: `write the first and the last address of the block, and leave out ${end}`,
-  };
-}
-
-/** One end that is the same in all copies is enough: their blocks then overlap there. */
-function ofCopies(block: IpBlock, pool: IpPool, { facts }: IpInventory): ValueIssue | undefined {
-  const { text, span } = block;
-  const ends = span?.family === 4 ? [text, intToIpv4(Number(span.last))] : [text];
-  const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
-  if (pool.isDisabled || !isCommon) return undefined;
-  return {
-    what: `all ${facts.copies?.count ?? 0} temporary clusters would announce the same addresses`,
-    remedy: pool.isOfCilium
-      ? `move them to cluster.loadBalancer.range of the site, and replace the pool and its ` +
-        `policy by ${IP_POOL_TEMPLATE}`
-      : "name the first and the last one in copies.addresses, and use these variables",
   };
 }
 

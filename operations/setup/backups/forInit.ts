@@ -3,6 +3,7 @@ import { readStackSettings } from "../../../base/stackSettings";
 import { toResticCredentials } from "../../../contract/backups";
 import { PING_VARIABLE } from "../../../contract/firstBackups";
 import type { SiteModel } from "../../../site/model";
+import { siteTraits } from "../../../site/traits";
 import { setStackSecret } from "../../pulumi/config";
 import { noClusterError } from "../../stack/cluster";
 import { ask, askForSecret } from "../../terminal/question";
@@ -50,9 +51,11 @@ export async function chooseNewBucket(
   return { address, env };
 }
 
-/** An imported VM makes no backups, and a temporary cluster rarely needs them. */
-function lacksBucket({ flags }: InitArgs, { cluster, copies }: SiteModel): boolean {
-  if (flags.add === true || flags.fromInventory !== undefined || copies !== undefined) return false;
+/** An imported VM makes no backups, and a site that is never recovered rarely needs them. */
+function lacksBucket({ flags }: InitArgs, site: SiteModel): boolean {
+  const { cluster } = site;
+  if (flags.add === true || flags.fromInventory !== undefined) return false;
+  if (!siteTraits(site).isRecoverable) return false;
   return cluster !== undefined && cluster.backup?.bucket === undefined;
 }
 

@@ -1,7 +1,8 @@
 /** Asks the LAN, from a host, for addresses that nobody answers for. */
+import type { AddressSpread } from "../../../site/traits";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
-import { freeInAll } from "./copies";
-import type { Copies } from "./copies";
+import type { SiteRecipe } from "./recipe";
+import { freeInAll } from "./spread";
 import { parseArpNeighbours } from "./facts";
 import type { NewHost } from "./hosts";
 import { candidateAddresses, differentLansError } from "./lan";
@@ -27,7 +28,8 @@ export interface FreeAddressSearch {
   range: Range | undefined;
   /** Addresses that the sites have. Their VMs may be stopped, or not exist yet. */
   taken: readonly string[];
-  copies: Copies | undefined;
+  spread: AddressSpread | undefined;
+  recipe: SiteRecipe;
 }
 
 /** The LAN of the hosts' uplinks. Undefined without hosts. */
@@ -41,7 +43,7 @@ export function lanOfHosts([asker, ...peers]: readonly NewHost[]): LanToScan | u
 export async function findFreeAddresses(
   lan: LanToScan,
   { machines, services }: { machines: number; services: number },
-  { hosts, range, taken, copies }: FreeAddressSearch,
+  { hosts, range, taken, spread, recipe }: FreeAddressSearch,
 ): Promise<{ machines: string[]; services: string[] }> {
   const known = hosts.flatMap(({ facts }) => [
     ...facts.links.flatMap(({ addresses }) => addresses.map(({ ip }) => ip)),
@@ -57,14 +59,12 @@ export async function findFreeAddresses(
   const ofServices = (): string[] => chooseServiceRange(usable.slice(machines), services);
   while ((usable.length < machines || ofServices().length < services) && open.length > 0) {
     free.push(...(await silentOf(lan, open.splice(0, AT_ONCE))));
-    usable = freeInAll(free, copies);
+    usable = freeInAll(free, spread);
   }
   if (usable.length >= machines) {
     return { machines: usable.slice(0, machines), services: ofServices() };
   }
-  const each = copies
-    ? ` for each of ${copies.count} temporary clusters, ${copies.addressStep} apart`
-    : "";
+  const each = (spread && recipe.texts?.forEachStack(spread.addressStep)) ?? "";
   const where = range === undefined ? lan.network : "--addresses";
   failUsage(
     `${where} has too few free addresses: found ${free.length}, the site needs ${machines}${each}`,

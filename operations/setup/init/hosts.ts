@@ -7,6 +7,7 @@ import { failUsage, CliError, EXIT } from "../../terminal/errors";
 import type { Survey } from "./facts";
 import { nextFreeName, formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
+import type { SiteRecipe } from "./recipe";
 import type { Hop } from "./ssh";
 import type { HostUplink } from "./uplink";
 
@@ -17,8 +18,8 @@ export interface NewHost {
   uplink: HostUplink;
   /** Its named networks, as soon as the site is written. */
   networks?: readonly HostNetwork[] | undefined;
-  /** If the site has copies: how many of them share the host. */
-  copies?: number | undefined;
+  /** Of the site that it is read for. Default: that of a permanent stack. */
+  recipe?: SiteRecipe;
 }
 
 export const NIX_PLATFORMS = { default: "x86_64-linux", arm: "aarch64-linux" };

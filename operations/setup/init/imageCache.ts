@@ -2,7 +2,7 @@
 import { DOCS } from "../../../contract/manual";
 import { isWorker } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
-import { indentLines } from "./report";
+import { indentLines } from "./indent";
 
 /** The defaults of nixos/modules/image-cache.nix. */
 export const IMAGE_CACHE_PORTS = {

@@ -1,8 +1,8 @@
 /** A host without a LAN for VMs, such as a rented server, gets a nat network. Pure. */
 import { cidrHas, isCidr, isIPv4, ipNetwork, overlap } from "../../../contract/ip";
+import type { AddressSpread } from "../../../site/traits";
 import { failUsage } from "../../terminal/errors";
-import { freeInAll } from "./copies";
-import type { Copies } from "./copies";
+import { freeInAll } from "./spread";
 import type { Survey, HostLink } from "./facts";
 import type { NatNetwork, HostUplink } from "./uplink";
 
@@ -85,13 +85,17 @@ function newNat(facts: Survey, taken: string): NatNetwork | undefined {
   return { name, cidr };
 }
 
-/** The first address for a VM that is free in each copy. */
-export function freeBehind({ cidr }: NatNetwork, used: readonly string[], copies?: Copies): string {
+/** The first address for a VM that is free in each stack. */
+export function freeBehind(
+  { cidr }: NatNetwork,
+  used: readonly string[],
+  spread?: AddressSpread,
+): string {
   const free = Array.from({ length: 255 - FIRST_VM }, (_, index) =>
     cidr.replace(/0\/24$/, String(FIRST_VM + index)),
   ).filter((ip) => !used.includes(ip));
   const remedy = "Lower --copies, or remove VMs of other stacks.";
-  return freeInAll(free, copies)[0] ?? failUsage(`${cidr} has too few free addresses`, remedy);
+  return freeInAll(free, spread)[0] ?? failUsage(`${cidr} has too few free addresses`, remedy);
 }
 
 /** The static IPv6 address and gateway of a link. Those of a router advertisement are left out. */

@@ -6,22 +6,21 @@ import { shellWord } from "../../../base/shell";
 import { urnPrefixForStack, urnStackPrefix, describeStack } from "../../../base/urn";
 import { vmHostWants } from "../../../components/vmInputs";
 import { ownProjectCommand } from "../../../contract/commands";
-import { copyStackName } from "../../../contract/copies";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { vmReservationSchema } from "../../../contract/resources/vm";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { vrrpRouterId } from "../../../site/cluster/virtualIp";
-import { numbersUpTo } from "../../../site/vm/count";
 import { CliError, EXIT, failUsage } from "../../terminal/errors";
 import type { Tenancies, Survey } from "./facts";
 import type { NewHost } from "./hosts";
 import { ipv4sInText } from "./nat";
 import { entriesWithHostKey } from "./otherSites";
+import { recipeOn } from "./recipe";
 import type { InitArgs } from "./request";
 import type { Hop } from "./ssh";
 
 type Repository = Pick<InitArgs, "project" | "shortStack" | "otherSites"> &
-  Partial<Pick<InitArgs, "copies">>;
+  Partial<Pick<InitArgs, "recipe">>;
 
 /** An exclusive tenancy has none of these. */
 const tenancy = z.object({
@@ -34,10 +33,10 @@ const tenancy = z.object({
 
 /** Collects what other stacks use on a host. Throws if a record or a site cannot be read. */
 export function readTenancies(hop: Hop, facts: Survey, repository: Repository): Tenancies {
-  const { project, shortStack, otherSites, copies = 0 } = repository;
+  const { project, shortStack, otherSites } = repository;
   requireReadable(hop, facts, repository);
-  const ownCopies = numbersUpTo(copies).map((number) => copyStackName({ of: shortStack, number }));
-  const own = [shortStack, ...ownCopies].map((stack) => urnPrefixForStack({ project, stack }));
+  const further = recipeOn(repository).furtherStacks(shortStack);
+  const own = [shortStack, ...further].map((stack) => urnPrefixForStack({ project, stack }));
   const sites = entriesWithHostKey(otherSites, hop.hostKey).map((site) => ({
     ...site,
     urn: urnPrefixForStack({ project, stack: site.stack }),

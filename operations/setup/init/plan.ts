@@ -10,9 +10,11 @@ import { isLocalEndpoint } from "../../../site/hypervisor/thisMachine";
 import { parseSiteWithWarnings } from "../../../site/load";
 import type { SiteModel } from "../../../site/model";
 import { SiteError } from "../../../site/parse/issues";
+import { siteTraits } from "../../../site/traits";
 import { failUsage } from "../../terminal/errors";
 import { askYesNo } from "../../terminal/question";
-import { siteIPv4s } from "./copies";
+import { isRecipeKey, recipeOfSite } from "./recipe";
+import { siteIPv4s } from "./spread";
 import { findFreeAddresses, lanOfHosts } from "./freeAddresses";
 import { NIX_PLATFORMS, hostSetupWarnings } from "./hosts";
 import type { NewHost } from "./hosts";
@@ -35,7 +37,6 @@ import {
   ciWorkflowFiles,
 } from "./repository";
 import type { InitFlags, InitArgs } from "./request";
-import { serviceAddressCount } from "./serviceRange";
 import { extendSiteText, forwardsApiPort, renderNewSite } from "./siteText";
 import type { Choices } from "./siteText";
 
@@ -110,7 +111,7 @@ export const NO_RANGE =
 export async function assignAddresses(
   hosts: readonly NewHost[],
   vms: readonly Vm[],
-  { site, range, otherSites, copies: count }: InitArgs,
+  { site, range, otherSites, recipe }: InitArgs,
 ): Promise<Proposal> {
   const sites = [...(site === undefined ? [] : [site]), ...otherSites];
   const names = sites
@@ -122,33 +123,21 @@ export async function assignAddresses(
     site === undefined && vms.some(({ kind, host }) => kind === "worker" && inLan.includes(host));
   const wanted = {
     machines: lanAddressesNeeded(vms),
-    services: hasServices ? serviceAddressCount(count) : 0,
+    services: hasServices ? recipe.serviceAddressCount : 0,
   };
   const withStep = async (addressStep: number): Promise<Proposal> => {
-    const copies = count === undefined ? undefined : (site?.model.copies ?? { count, addressStep });
-    const search = { hosts: inLan, range, taken: takenAddresses(sites), copies };
+    const spread = siteTraits(site?.model).spread ?? recipe.spreadWith(addressStep);
+    const search = { hosts: inLan, range, taken: takenAddresses(sites), spread, recipe };
     const free = lan && (await findFreeAddresses(lan, wanted, search));
-    const proposal = buildSiteProposal(hosts, vms, free?.machines ?? [], names, copies);
+    const proposal = buildSiteProposal(hosts, vms, free?.machines ?? [], names, spread);
     return { ...proposal, ...(hasServices && free && { services: free.services }) };
   };
-  const isNewWithCopies = count !== undefined && site === undefined;
-  for (const step of isNewWithCopies ? widerSteps(count, vms.length, wanted.services) : []) {
+  for (const step of site === undefined ? recipe.widerSteps(vms.length, wanted.services) : []) {
     const proposal = await withStep(step).catch(() => undefined);
     if (proposal !== undefined && proposal.services?.length !== 0) return proposal;
   }
   return withStep(vms.length);
 }
-
-/** The values of `addressStep` that leave room beside the VMs of a copy, the largest first. */
-function widerSteps(count: number, vms: number, services: number): number[] {
-  const roomy = count * ROOMY_STEP <= MAX_SPREAD ? ROOMY_STEP : 0;
-  const steps = [Math.max(roomy, vms + services), vms + services, vms + Math.min(1, services)];
-  return [...new Set(steps)].filter((step) => step > vms);
-}
-
-/** Leaves addresses for more VMs, because another step later would move those of all copies. */
-const ROOMY_STEP = 10;
-const MAX_SPREAD = 100;
 
 const PLATFORM = `${process.arch === "arm64" ? "aarch64" : "x86_64"}-${process.platform}`;
 
@@ -231,15 +220,15 @@ export function planFromSiteText(
 }
 
 /**
- * The first lasting site brings its workflows, and the first site with copies brings its own. An
- * existing repository keeps its files, and gets none for a forge that it does not use.
+ * The first site of each family brings its workflows. An existing repository keeps its files, and
+ * gets none for a forge that it does not use.
  */
-function newWorkflows(request: Destination, { copies }: SiteModel): RepoFiles {
+function newWorkflows(request: Destination, model: SiteModel): RepoFiles {
   const { root, shortStack, directory, hasProject, site, otherSites = [] } = request;
-  const hasCopies = copies !== undefined;
-  const isFirst = otherSites.every(({ model }) => (model?.copies !== undefined) !== hasCopies);
+  const recipe = recipeOfSite(model);
+  const isFirst = otherSites.every((other) => recipeOfSite(other.model).family !== recipe.family);
   const has = (path: string): boolean => existsSync(join(directory, path));
-  const files = isFirst && site === undefined ? ciWorkflowFiles(root, shortStack, hasCopies) : [];
+  const files = isFirst && site === undefined ? ciWorkflowFiles(root, shortStack, recipe) : [];
   return new Map(files.filter(([path]) => !hasProject || (has(dirname(path)) && !has(path))));
 }
 
@@ -250,9 +239,7 @@ export function parseGeneratedSite(text: string, file: string): SiteModel {
   } catch (error) {
     if (!(error instanceof SiteError)) throw error;
     const issues = error.issues.map(({ path, what }) => `${path.join(".")}: ${what}`);
-    const ofSite = error.issues.find(
-      ({ path }) => path[0] === "copies" || path[1] === "loadBalancer",
-    );
+    const ofSite = error.issues.find(({ path }) => isRecipeKey(path) || path[1] === "loadBalancer");
     failUsage(
       `the site would be invalid with these hosts: ${issues.join("; ")}`,
       ofSite?.remedy ??

@@ -1,9 +1,10 @@
 /** Proposes VMs that fit the hosts. Pure. */
 import { sum } from "../../../contract/collections";
 import { MIB_PER_GIB, formatSize } from "../../../contract/sizes";
+import type { AddressSpread } from "../../../site/traits";
 import { CliError, EXIT } from "../../terminal/errors";
-import { addressInEachCopy } from "./copies";
-import type { Copies } from "./copies";
+import { recipeOn } from "./recipe";
+import { addressInEachStack } from "./spread";
 import type { Survey } from "./facts";
 import type { NewHost } from "./hosts";
 import { nextFreeName } from "./lan";
@@ -28,7 +29,7 @@ export interface Proposal {
   hosts: readonly NewHost[];
   vms: (Vm & { name: string; ip: string })[];
   virtualIp: string | undefined;
-  copies?: Copies | undefined;
+  spread?: AddressSpread | undefined;
   /** The range of `cluster.loadBalancer`. Empty: the LAN has no room. Absent: none is wanted. */
   services?: readonly string[];
 }
@@ -87,22 +88,23 @@ export function roomOf(facts: Survey, ownImages: readonly string[] = []): VmSize
   };
 }
 
-/** The room of one copy, or of a site without copies. */
-function shareOf({ facts, copies = 1 }: NewHost): VmSize {
-  const { vcpu, memoryMiB, diskMiB } = roomOf(facts);
+/** The room of one stack of the site. */
+function shareOf(host: NewHost): VmSize {
+  const { vcpu, memoryMiB, diskMiB } = roomOf(host.facts);
+  const { stackCount } = recipeOn(host);
   return {
     vcpu,
-    memoryMiB: roundDown(memoryMiB / copies, MIB_PER_GIB / 2),
-    diskMiB: roundDown(diskMiB / copies, MIB_PER_GIB),
+    memoryMiB: roundDown(memoryMiB / stackCount, MIB_PER_GIB / 2),
+    diskMiB: roundDown(diskMiB / stackCount, MIB_PER_GIB),
   };
 }
 
 /** The memory that a first stack leaves for a second one, and a later one for all to grow. */
 function spareMiB(host: NewHost): number {
   const { memoryMiB } = roomOf(host.facts);
-  if (isUsedByOtherStacks(host)) return memoryMiB / 2 / (host.copies ?? 1);
+  if (isUsedByOtherStacks(host)) return memoryMiB / 2 / recipeOn(host).stackCount;
   if (memoryMiB < 2 * SECOND_STACK_MIB) return 0;
-  return Math.max(SECOND_STACK_MIB, memoryMiB / 3) / (host.copies ?? 1);
+  return Math.max(SECOND_STACK_MIB, memoryMiB / 3) / recipeOn(host).stackCount;
 }
 
 /** To whole GiB. Small amounts of memory have halves. */
@@ -143,8 +145,8 @@ export function cluster(all: readonly NewHost[], storage?: StorageKind): Vm[] | 
   const hosts = inLan.length > 0 ? inLan : all.slice(0, 1);
   const others = all.filter((host) => !hosts.includes(host));
   const large = members(hosts, true);
-  const copies = large?.filter((vm) => isLargeWorker(vm) && leavesRoom(vm.host)).length ?? 0;
-  const hasCeph = storage === undefined ? copies >= CEPH_SAFE_HOSTS : storage === "ceph";
+  const replicas = large?.filter((vm) => isLargeWorker(vm) && leavesRoom(vm.host)).length ?? 0;
+  const hasCeph = storage === undefined ? replicas >= CEPH_SAFE_HOSTS : storage === "ceph";
   return (hasCeph ? large : members(hosts, false))?.concat(
     others.flatMap((host) => oneOn(host, "vm")),
   );
@@ -178,9 +180,8 @@ function membersWith(
     oneOn(host, "worker").length + 1 - vms.length;
   const tight = ({ vms }: (typeof able)[number]): number => vms.filter(isTightController).length;
   able.sort((a, b) => cost(a) - cost(b) || tight(a) - tight(b));
-  // A copy need not survive the failure of a host.
-  return (hosts[0]?.copies === undefined ? [3, 1] : [1])
-    .filter((count) => count <= able.length)
+  return recipeOn(hosts[0])
+    .controllerCounts.filter((count) => count <= able.length)
     .map((count) =>
       hosts.flatMap(
         (host) =>
@@ -241,12 +242,12 @@ export function tooSmall(hosts: readonly NewHost[], ...kinds: ProposedRole[]): C
     [`${name} can spare ${amounts(roomOf(facts))}`, ...facts.tenancies.stacks].join(" beside "),
   );
   const hasRoomForVm = hosts.some((host) => fits("vm", shareOf(host)));
-  const { copies = 1 } = hosts[0] ?? {};
-  const each = copies > 1 ? `, in each of ${copies} temporary clusters` : "";
+  const { texts } = recipeOn(hosts[0]);
+  const each = texts?.inEachStack ?? "";
   const other = kinds.length > 1 && hasRoomForVm ? ", or pass --no-cluster" : "";
   const remedies = [
     `Free some memory or disk space, or use a larger host${other}.`,
-    copies > 1 && "Fewer temporary clusters need less.",
+    texts?.fewerStacks,
     hosts.some(isUsedByOtherStacks) &&
       "To free memory of another stack, lower `memory` of its VMs, and run up there.",
     notShared(hosts)?.remedy,
@@ -270,7 +271,7 @@ export function buildSiteProposal(
   vms: readonly Vm[],
   free: readonly string[],
   taken: readonly string[],
-  copies?: Copies,
+  spread?: AddressSpread,
 ): Proposal {
   const names = [
     ...taken,
@@ -285,11 +286,11 @@ export function buildSiteProposal(
       const name = nextFreeName(names, (number) => `${PREFIX[vm.kind]}${number}`);
       names.push(name);
       const { nat } = vm.host.uplink;
-      const ip = nat ? freeBehind(nat, used, copies) : (addresses.shift() ?? "");
-      if (nat) used.push(...addressInEachCopy(ip, copies));
+      const ip = nat ? freeBehind(nat, used, spread) : (addresses.shift() ?? "");
+      if (nat) used.push(...addressInEachStack(ip, spread));
       return { ...vm, name, ip };
     });
-  return { hosts, vms: named, virtualIp, copies };
+  return { hosts, vms: named, virtualIp, spread };
 }
 
 export const describeVmSize = ({ vcpu, memoryMiB, diskMiB }: VmSize): string =>

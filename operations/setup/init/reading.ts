@@ -33,7 +33,7 @@ export async function surveyHosts(
   scratch: string,
   listed: readonly InventoryVm[] = [],
 ): Promise<KnownAndNewHosts> {
-  const { flags, site, range, otherSites, copies } = request;
+  const { flags, site, range, otherSites, recipe } = request;
   const stated = site?.model.hypervisors ?? [];
   const ofOthers = otherSites.flatMap(({ model }) => model?.hypervisors ?? []);
   const pinned = [...stated, ...ofOthers].flatMap(({ endpoint }) => keysOf(endpoint));
@@ -77,7 +77,7 @@ export async function surveyHosts(
     return {
       name,
       hop,
-      copies,
+      recipe,
       facts: { ...facts, tenancies: readTenancies(hop, facts, request) },
     };
   });

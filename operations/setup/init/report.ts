@@ -2,15 +2,18 @@
 import { basename, dirname, join } from "node:path";
 import { addTargetToCommands } from "../../../base/advice";
 import { shellWord } from "../../../base/shell";
-import { ownCommand, ownProjectCommand } from "../../../contract/commands";
+import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../../contract/firstBackups";
 import { rangeText } from "../../../contract/loadBalancer";
 import { DOCS } from "../../../contract/manual";
-import { addressInEachCopy } from "./copies";
-import type { Copies } from "./copies";
+import type { AddressSpread } from "../../../site/traits";
+import { recipeOn } from "./recipe";
+import type { RecipeSteps } from "./recipe";
+import { addressInEachStack } from "./spread";
 import { zfsAclCommands } from "./hosts";
 import type { NewHost } from "./hosts";
+import { indentLines } from "./indent";
 import { formatCidr } from "./lan";
 import { isOnWifi } from "./nat";
 import { usablePin } from "./nixText";
@@ -25,15 +28,19 @@ export const hostSummaryLine = ({ name, facts, uplink }: NewHost): string =>
   `NixOS ${facts.release ?? "unknown"}, ${facts.platform}, ` +
   `${facts.processors} CPU, ${Math.round(facts.memoryMiB / 1024)}GiB memory`;
 
-export function serviceRangeLine(range: readonly string[], copies: Copies | undefined): string {
-  const all = range.map((ip) => addressInEachCopy(ip, copies));
-  const ofCopies = Array.from({ length: copies?.count ?? 1 }, (_, index) =>
+export function serviceRangeLine(
+  range: readonly string[],
+  spread: AddressSpread | undefined,
+): string {
+  const all = range.map((ip) => addressInEachStack(ip, spread));
+  const ofStacks = Array.from({ length: spread?.count ?? 1 }, (_, index) =>
     rangeText(all.flatMap((ips) => ips[index] ?? [])),
   );
-  return `Addresses for Services: ${ofCopies.join(" ")}`;
+  return `Addresses for Services: ${ofStacks.join(" ")}`;
 }
 
-export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: Proposal): string {
+export function proposalText({ hosts, vms, virtualIp, spread, services = [] }: Proposal): string {
+  const { texts } = recipeOn(hosts[0]);
   const lines = hosts.flatMap((host) => {
     const own = vms.filter((vm) => vm.host === host);
     return [
@@ -45,13 +52,11 @@ export function proposalText({ hosts, vms, virtualIp, copies, services = [] }: P
   return [
     ...lines,
     ...(virtualIp === undefined ? [] : [`The API's virtual IP: ${virtualIp}`]),
-    ...(copies === undefined
-      ? []
-      : ["Each temporary cluster has these VMs, with these addresses:"]),
+    ...(texts === undefined ? [] : [texts.addressesHeading]),
     ...vms.flatMap(({ name, ip }) =>
-      copies === undefined ? [] : `  ${name}  ${addressInEachCopy(ip, copies).join(" ")}`,
+      spread === undefined ? [] : `  ${name}  ${addressInEachStack(ip, spread).join(" ")}`,
     ),
-    ...(services.length === 0 ? [] : [serviceRangeLine(services, copies)]),
+    ...(services.length === 0 ? [] : [serviceRangeLine(services, spread)]),
   ].join("\n");
 }
 
@@ -73,9 +78,7 @@ export interface InitNextSteps {
   ageKeyFile?: string | undefined;
   /** The part of the tree that this key opens. Default: all. */
   secretsFolder?: string;
-  /** Of a site with copies. `keyFile`: with --gitops. */
-  copies?:
-    { stack: string; keyFile: string | undefined; imageCache?: string | undefined } | undefined;
+  ofRecipe?: RecipeSteps | undefined;
   hasCluster: boolean;
   /** The file for kubectl. Absent: the default, because the repository has no other stack. */
   kubeconfig?: string | undefined;
@@ -83,9 +86,6 @@ export interface InitNextSteps {
   /** Of an import: what is left to do before and after the first `up`. */
   steps?: { before: readonly string[]; after: readonly string[] } | undefined;
 }
-
-export const indentLines = (lines: readonly string[]): string =>
-  lines.map((line) => (line === "" ? "" : `    ${line}`)).join("\n");
 
 /** Beside the configuration of a host. */
 const FOLDER = "microvm-host";
@@ -116,7 +116,7 @@ const SWITCH = [
 
 export function describeNextSteps(remaining: InitNextSteps): string {
   const { directory, kept, managed, steps, isAddition = false, secretsFolder = "" } = remaining;
-  const { passphraseFile, copies }: Partial<InitNextSteps> = isAddition ? {} : remaining;
+  const { passphraseFile, ofRecipe }: Partial<InitNextSteps> = isAddition ? {} : remaining;
   const open = kept.filter(({ host }) => !isPrepared(host));
   const commands = [
     ...(remaining.isCurrentDirectory ? [] : [`cd ${shellWord(directory)}`]),
@@ -157,19 +157,7 @@ export function describeNextSteps(remaining: InitNextSteps): string {
             "The stack has a copy of it.",
         ]),
     ...describeBackups(remaining),
-    ...(copies?.keyFile === undefined
-      ? []
-      : [
-          "The temporary clusters have their own age key. Encrypt their secrets also for:\n" +
-            indentLines([`age-keygen -y ${shellWord(copies.keyFile)}`]),
-        ]),
-    ...(copies === undefined
-      ? []
-      : [
-          "For a cluster in each pull request with the label `cluster`, put your tests into the " +
-            `workflow copy.yml, and set the forge's variable COPIES_STACK to ${copies.stack}.`,
-        ]),
-    ...(copies?.imageCache === undefined ? [] : [copies.imageCache]),
+    ...(ofRecipe?.notes ?? []),
     ...(steps?.before ?? []),
     `Next:\n${indentLines(commands)}`,
     ...(steps?.after ?? []),
@@ -177,8 +165,9 @@ export function describeNextSteps(remaining: InitNextSteps): string {
 }
 
 function describeBackups(remaining: InitNextSteps): string[] {
-  const { backups, hasCluster, isAddition, copies, steps, stack } = remaining;
-  if (!hasCluster || isAddition === true || copies !== undefined || steps !== undefined) return [];
+  const { backups, hasCluster, isAddition, ofRecipe, steps, stack } = remaining;
+  if (!hasCluster || isAddition === true || ofRecipe !== undefined || steps !== undefined)
+    return [];
   if (backups === undefined) {
     return [
       "Nothing backs up your apps' data yet. To add daily backups, with an alarm:\n" +
@@ -195,13 +184,9 @@ const commandFor = ({ stack }: InitNextSteps, words: string): string =>
   addTargetToCommands(ownCommand(words), { stack });
 
 function firstCommands(remaining: InitNextSteps): string[] {
-  const { copies, hasCluster, kubeconfig, firstVm } = remaining;
+  const { ofRecipe, hasCluster, kubeconfig, firstVm } = remaining;
   const nodes = (file = "kubeconfig"): string => `kubectl --kubeconfig ${file} get nodes`;
-  if (copies !== undefined) {
-    const copy = addTargetToCommands(ownProjectCommand(`--stack ${copies.stack} copy`), {});
-    const use = hasCluster ? [nodes(`kubeconfig-${basename(copies.stack)}-1`)] : [];
-    return [`${copy} up first`, ...use, `${copy} down first`];
-  }
+  if (ofRecipe !== undefined) return ofRecipe.commands;
   const up = commandFor(remaining, "up");
   const write = commandFor(remaining, `kubeconfig ${kubeconfig ?? ""}`).trimEnd();
   if (hasCluster) return [up, write, nodes(kubeconfig)];

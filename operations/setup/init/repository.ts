@@ -19,6 +19,7 @@ import { MODULE_COPY_FOLDER, platformNixModule, managedHostNixModule, nixString 
 import type { Inherited } from "./nixText";
 import { ownDependencySpec, readFilesBelow, ownFlakeFiles } from "./pin";
 import type { RepoFiles, GitPin } from "./pin";
+import type { SiteRecipe } from "./recipe";
 
 export const hostModulePath = (host: string): string => `hosts/${host}.nix`;
 
@@ -115,10 +116,10 @@ export const templateForStack = (text: string, stack: string) => ({
   ),
 });
 
-/** The workflows for a stack. A site with copies gets only those that manage copies. */
-export const ciWorkflowFiles = (root: string, stack: string, hasCopies: boolean) =>
+/** The workflows for a stack. */
+export const ciWorkflowFiles = (root: string, stack: string, recipe: SiteRecipe) =>
   [...templateFiles(root)]
-    .filter(([path]) => WORKFLOW.test(path) && /\/(copy|sweep)\.yml$/.test(path) === hasCopies)
+    .filter(([path]) => WORKFLOW.test(path) && recipe.hasWorkflow(path))
     .map(([path, { content }]) => [path, templateForStack(String(content), stack)] as const);
 
 export const vendoredFiles = (root: string): RepoFiles =>

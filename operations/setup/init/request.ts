@@ -4,24 +4,23 @@ import { basename, join } from "node:path";
 import { findProgram } from "../../../base/programs";
 import { defaultSiteFiles, isSiteModule } from "../../../base/project";
 import { decodeUtfText } from "../../../base/utfText";
-import { parseCopyStackName } from "../../../contract/copies";
 import { DOCS } from "../../../contract/manual";
-import { MAX_COPIES } from "../../../site/copies/schema";
 import { loadSiteWithWarnings } from "../../../site/load";
 import { requireOneSiteFile } from "../../../site/stack";
 import { readProjectName } from "../../pulumi/config";
 import { failUsage } from "../../terminal/errors";
 import { parseIPv4Range } from "./lan";
 import { readOtherSites } from "./otherSites";
-import type { OtherSiteFile } from "./otherSites";
 import { installedGitPin, packageRoot } from "./pin";
+import { checkRecipeFlags, defaultStackName, requestedRecipe, requireOwnStacks } from "./recipe";
+import type { RecipeFlags } from "./recipe";
 import { requireEditableSite } from "./siteBytes";
 import { siteModuleAsYaml } from "./siteModule";
 
 /** Where the volumes of apps are: on one worker with OpenEBS, or also replicated by Ceph. */
 export type StorageKind = "local" | "ceph";
 
-export interface InitFlags {
+export interface InitFlags extends RecipeFlags {
   directory: string;
   stack?: string;
   yes?: boolean;
@@ -31,10 +30,7 @@ export interface InitFlags {
   gitops?: boolean;
   /** Default: Ceph if it survives the loss of a host, after a question on a terminal. */
   storage?: StorageKind;
-  manageSystem?: boolean;
   add?: boolean;
-  /** `copies.count` of a new site. */
-  copies?: number;
   name?: string;
   operatorKey?: string[];
   addresses?: string;
@@ -42,8 +38,6 @@ export interface InitFlags {
   stateVersion?: string;
   /** The address of the bucket for the backups. Default: a question on a terminal, else none. */
   bucket?: string;
-  /** The path of an Ansible inventory. */
-  fromInventory?: string;
 }
 
 export type InitArgs = ReturnType<typeof resolveInitRequest>;
@@ -57,7 +51,7 @@ const NAME_REMEDY = "Use up to 100 letters, digits, '-', '_' and '.', and begin 
 /** Checks the arguments, and reads what the directory already has. */
 export function resolveInitRequest(destinations: readonly string[], flags: InitFlags) {
   checkArguments(destinations, flags);
-  const { directory: given, stack = flags.copies === undefined ? "prod" : "dev" } = flags;
+  const { directory: given, stack = defaultStackName(flags) } = flags;
   if (statSync(given, { throwIfNoEntry: false })?.isDirectory() === false) {
     failUsage(`${given} is not a directory`, "Correct -C DIRECTORY.");
   }
@@ -83,19 +77,9 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
   }
   const root = packageRoot();
   const site = found === undefined ? undefined : siteIn(siteFile, flags);
-  const copies = site === undefined ? flags.copies : site.model.copies?.count;
-  if (flags.copies !== undefined && flags.copies !== copies) {
-    const remedy = copies === undefined ? "Name a new site: -s STACK" : "Edit copies.count there.";
-    failUsage(`${siteFile} already exists, and --copies does not change it`, remedy);
-  }
-  if (copies !== undefined && flags.manageSystem === true) {
-    failUsage(
-      "a site of temporary clusters cannot deploy the system of a host",
-      "Omit --manage-system.",
-    );
-  }
+  const recipe = requestedRecipe(flags, siteFile, site?.model);
   const others = hasProject ? readOtherSites(directory, shortStack) : [];
-  if (site === undefined) requireOwnStacks(shortStack, copies !== undefined, others);
+  if (site === undefined) requireOwnStacks(shortStack, flags, others);
   return {
     flags,
     directory,
@@ -108,22 +92,11 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
     root,
     isNested,
     site,
-    copies,
+    recipe,
     otherSites: others,
     pin: installedGitPin(root),
     range: parseIPv4Range(flags.addresses ?? ""),
   };
-}
-
-/** The stack dev-2 cannot be both a copy of dev and a site of its own. */
-function requireOwnStacks(own: string, hasCopies: boolean, others: readonly OtherSiteFile[]): void {
-  const rival = others.find(({ stack, model }) =>
-    model?.copy === undefined
-      ? hasCopies && parseCopyStackName(stack)?.of === own
-      : model.copy.of === parseCopyStackName(own)?.of,
-  );
-  if (rival === undefined) return;
-  failUsage(`${own} and ${rival.path} could have stacks of one name`, "Use another name: -s STACK");
 }
 
 /** The flake of the present systems must stay, and so must an inventory that is called hosts. */
@@ -154,12 +127,7 @@ function checkArguments(destinations: readonly string[], flags: InitFlags): void
       `Omit it, and see ${DOCS}/import.md.`,
     );
   }
-  if (flags.copies !== undefined && flags.fromInventory !== undefined) {
-    failUsage("a temporary cluster cannot import VMs", "Omit --copies or --from-inventory.");
-  }
-  if ((flags.copies ?? 0) > MAX_COPIES) {
-    failUsage(`a site has at most ${MAX_COPIES} temporary clusters`, "Lower --copies.");
-  }
+  checkRecipeFlags(flags);
   if (flags.gitops === true && flags.cluster === false) {
     failUsage(`${ofFlux} needs a cluster`, `Omit ${ofFlux} or --no-cluster.`);
   }

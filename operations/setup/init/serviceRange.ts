@@ -1,13 +1,8 @@
 /** Chooses the range of `cluster.loadBalancer`. Pure. */
 import { consecutiveAddresses, ipv4ToInt } from "../../../contract/ip";
 
-const USUAL = 10;
 /** Enough for a gateway and some other Services. */
-const FEW = 4;
-
-/** How many addresses a cluster gets if the network has room. `copies`: their count. */
-export const serviceAddressCount = (copies: number | undefined): number =>
-  copies === undefined ? USUAL : FEW;
+export const FEW_SERVICE_ADDRESSES = 4;
 
 /**
  * At most `most` consecutive addresses of `free`, which is in the order of `candidates`. Half of
@@ -20,7 +15,7 @@ export function chooseServiceRange(free: readonly string[], most: number): strin
   const isHigh = ([first = ""]: string[]): boolean => ipv4ToInt(first) >= ipv4ToInt(free[0] ?? "");
   const run =
     runs.filter(isHigh).find(({ length }) => length >= size) ??
-    runs.find(({ length }) => length >= FEW) ??
+    runs.find(({ length }) => length >= FEW_SERVICE_ADDRESSES) ??
     runs.toSorted((a, b) => b.length - a.length)[0];
   return run?.slice(0, size) ?? [];
 }

@@ -17,6 +17,7 @@ import { isOnWifi, staticIPv6 } from "./nat";
 import { isUsedByOtherStacks } from "./otherStacks";
 import { roomOf } from "./proposal";
 import type { Proposal, VmSize } from "./proposal";
+import { RECIPE_KEY_COMMENTS, recipeOn } from "./recipe";
 import type { Hop } from "./ssh";
 import type { HostUplink } from "./uplink";
 
@@ -58,9 +59,7 @@ const IMPORT_COMMENTS = {
 };
 
 export const COMMENTS: Readonly<Record<string, string>> = {
-  copies:
-    "Numbered temporary clusters. The addresses below are those of number 1. Each further one\n" +
-    " adds addressStep. For more VMs or clusters, make sure that their addresses are free.",
+  ...RECIPE_KEY_COMMENTS,
   operatorKeys: "These keys may log in as root: to the VMs, and to hypervisors with `system`.",
   network: "The LAN of the VMs.",
   networks: "For hosts without a LAN. A forwarded port is open to everyone who reaches the host.",
@@ -101,7 +100,7 @@ export function renderNewSite(proposal: Proposal, site: NewSiteOptions): string 
   const hasCluster = vms.some(({ kind }) => kind === "controller");
   const body = render({
     flake: "..",
-    copies: proposal.copies && { ...proposal.copies, lifetime: "8h" },
+    ...recipeOn(proposal.hosts[0]).siteKeys(proposal.spread),
     ssh: { operatorKeys: site.operatorKeys, jumpHosts: jumps.added() },
     network,
     networks: natNetworksOf(proposal),
@@ -235,11 +234,11 @@ function ownAddresses({ link, address, gateway }: HostUplink, facts: Survey): ob
 
 /**
  * Whether the host forwards the API's port to a controller behind NAT. On a shared host, the port
- * is taken, or needs a switch that this stack does not make. Copies cannot share one port. A
- * workstation reaches its VMs, and must not offer them to each Wi-Fi.
+ * is taken, or needs a switch that this stack does not make. A workstation
+ * reaches its VMs, and must not offer them to each Wi-Fi.
  */
 export const forwardsApiPort = (host: NewHost): boolean =>
-  !isUsedByOtherStacks(host) && host.copies === undefined && !isOnWifi(host);
+  !isUsedByOtherStacks(host) && recipeOn(host).canForwardPorts && !isOnWifi(host);
 
 function natNetworksOf({ hosts, vms }: Proposal): object | undefined {
   const entries = hosts.flatMap((host) => {
@@ -307,7 +306,7 @@ function isolated(hosts: readonly NewHost[]): object | undefined {
 }
 
 function clusterOf(
-  { hosts, vms, virtualIp, copies, services = [] }: Proposal,
+  { hosts, vms, virtualIp, services = [] }: Proposal,
   { project, stack, template }: NewSiteOptions,
 ): object {
   const { cluster, gitops } = z
@@ -319,10 +318,7 @@ function clusterOf(
   const host = vms.find(({ kind }) => kind === "controller")?.host;
   const names = [project, `${project}-${stack}`].map((one) => toValidName(one) || "cluster");
   const clusters = hosts.flatMap(({ facts }) => facts.tenancies.clusters);
-  // A copy appends its number. The name of the project stays free for a lasting stack.
-  const taken = copies
-    ? [...names.slice(0, 1), ...clusters.map((name) => name.replace(/-\d+$/, ""))]
-    : clusters;
+  const taken = recipeOn(hosts[0]).takenClusterNames(names.slice(0, 1), clusters);
   return {
     cluster: {
       name: nextFreeName(taken, (number) => names[number - 1] ?? `${names[1] ?? ""}-${number - 1}`),

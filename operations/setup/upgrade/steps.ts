@@ -18,6 +18,7 @@ import { DOCS } from "../../../contract/manual";
 import { list, shortList } from "../../../contract/plural";
 import { SITE_PASSPHRASE_SECRET } from "../../../contract/siteBackup";
 import { tryLoadSites } from "../../../site/stack";
+import { siteTraits } from "../../../site/traits";
 import { readProjectName } from "../../pulumi/config";
 import { VENDOR_DIRECTORY } from "../init/repository";
 import { WORKFLOW_CONFLICT_REMEDY } from "../workflows/installed";
@@ -85,7 +86,7 @@ async function readFormerVersion(project: string): Promise<string> {
 function readStacks(directory: string): UpgradedStack[] {
   return [...siteFilesByStack(directory)].flatMap(([name, file]) => {
     const [site] = tryLoadSites(file, name) ?? [];
-    if (site?.copies !== undefined) return [];
+    if (!siteTraits(site).isRecoverable) return [];
     const settings = readStackSettings({ directory, stack: name });
     const hasPassword = settings.keys.includes(BACKUP_SECRETS.password);
     return {

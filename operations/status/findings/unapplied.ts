@@ -5,6 +5,7 @@ import { COMPONENT_PREFIX } from "../../../contract/components";
 import { shortList } from "../../../contract/plural";
 import type { ResourceType } from "../../../contract/resources";
 import type { SiteModel } from "../../../site/model";
+import { siteTraits } from "../../../site/traits";
 import { isResource } from "../../pulumi/resources";
 import type { StackState } from "../../stack/state";
 import type { VmStatus } from "./observedStack";
@@ -26,8 +27,7 @@ export function describeUnappliedEdits(
   if (sites.length > 1 || (sites.length === 0 && resources.length > 0)) return [];
   const namesOf = (type: ResourceType): string[] =>
     resources.filter((one) => isResource(one, type)).map(({ urn }) => parseUrn(urn).name);
-  // Only the copies of such a site have VMs.
-  if (site.copies !== undefined && site.copy === undefined && resources.length === 0) return [];
+  if (!siteTraits(site).hasMachines && resources.length === 0) return [];
   const hosts = site.hypervisors.filter(({ forget }) => !forget).map(({ name }) => name);
   const wanted = site.vms.filter(({ hypervisor }) => hosts.includes(hypervisor));
   const names = wanted.map(({ name }) => name);

@@ -16,6 +16,7 @@ import {
   REPOSITORY_IDS_NAME,
   UPLOAD_RESULT_NAME,
 } from "../../../contract/backups";
+import { isRecoverable } from "../../../contract/lifetime";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { list } from "../../../contract/plural";
 import { declaration } from "../../../contract/resources/backups";
@@ -32,8 +33,8 @@ const FORMER_OBJECTS_STAY =
   "So the agent and the keys of the backups stay in the cluster until the first up after that.";
 const KEYS_STAY = "So the bucket's keys stay there: delete /etc/pulumi-microvm/agent in each VM.";
 
-const repositoryEnds = ({ isTemporary }: Inputs): string[] =>
-  isTemporary ? [""] : ["", CLUSTER_REPOSITORY_END];
+const repositoryEnds = (inputs: Inputs): string[] =>
+  isRecoverable(inputs) ? ["", CLUSTER_REPOSITORY_END] : [""];
 
 /** The plurals of our kinds are regular, so their paths need no request. */
 function pathOf({ apiVersion, kind, metadata }: ObjectToApply): string {

@@ -1,5 +1,6 @@
 /** Compares the facts of a host with the requirements of its site. Pure. */
 import { ownCommand } from "../../../contract/commands";
+import { leaseRemedy } from "../../../contract/lifetime";
 import type { HostCheck } from "../../../contract/names";
 import type { HostLinks } from "../../../contract/resources/hypervisor";
 import { isClockSkew } from "../../../clients/host/facts/hostFacts";
@@ -9,7 +10,6 @@ import type { Demand } from "./capacity";
 import type { HostFinding } from "./finding";
 import { overlapping, findUndeclaredNetwork, findDisabledIPv6Routing } from "./networks";
 import { findFirewallDrops } from "./otherJobs";
-import { REMOVE_COPIES_REMEDY } from "./reservations";
 
 export interface HostNeeds extends Demand, HostLinks {
   /** The name of the hypervisor in the site. */
@@ -122,20 +122,17 @@ export const CHECK: Record<HostCheck, (facts: HostFacts, required: HostNeeds) =>
     const lower = required.reserve
       ? " Or set a lower `reserve` for it in the site that reserves."
       : "";
-    return [{ what, remedy: remedy + lower + ofCopies(required) }];
+    return [{ what, remedy: remedy + lower + leaseRemedy(required.others) }];
   },
   disk: (facts, required) => {
     if (facts.fileSystems.length === 0) return noAnswer("df");
     const remedy = "Free some space on the host, or lower the size of new volumes in the site.";
     return findDiskShortages(facts, required).map((what) => ({
       what,
-      remedy: remedy + ofCopies(required),
+      remedy: remedy + leaseRemedy(required.others),
     }));
   },
 };
-
-const ofCopies = ({ others }: Demand): string =>
-  others.some(({ lease }) => lease !== undefined) ? ` ${REMOVE_COPIES_REMEDY}` : "";
 
 function lanFindings(
   bridges: NonNullable<HostFacts["bridges"]>,

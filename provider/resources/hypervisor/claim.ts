@@ -45,10 +45,11 @@ import {
   recordedOnDestroy,
   recordedTakeovers,
   otherClaims,
-  ownSharedClaim,
   sharedClaimName,
   makeSharedClaim,
   claimMatchesWants,
+  leaseTerms,
+  recordedTerms,
 } from "./hostRecords";
 import type { HostClaimTerms } from "./hostRecords";
 import { hostReserveMiB } from "./demand";
@@ -82,33 +83,16 @@ function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): 
   return wanted.hadErase || recordedOnDestroy(facts, urn) !== undefined ? "keep" : undefined;
 }
 
-/** A copy records no reserve, which would bind lasting stacks. */
-function termsOf(facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTerms {
-  const { copyOf: of, cluster, lease: text } = wanted;
-  if (of === undefined) return { reserveMiB: hostReserveMiB(facts, wanted) };
-  const before = ownSharedClaim(facts, urn)?.copy;
-  const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
-  if (text === undefined) return { copy: { ...before, of, clusters, lease: before?.lease ?? "" } };
-  const lease = Buffer.from(text).toString("base64");
-  const { leaseHolderSha256: holderSha256, leaseExpires: expires } = wanted;
-  return {
-    copy: {
-      of,
-      clusters,
-      lease,
-      ...(holderSha256 && { holderSha256 }),
-      ...(expires && { expires }),
-    },
-  };
-}
+/** A stack with a lease records no reserve, which would bind the other stacks. */
+const termsOf = (facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTerms =>
+  leaseTerms(facts, urn, wanted) ?? { reserveMiB: hostReserveMiB(facts, wanted) };
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
 function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
   if (recordedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
   if (recordedTakeovers(facts, urn) !== wanted.takeovers) return false;
   if (!wanted.shared) return true;
-  const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
-  return JSON.stringify({ reserveMiB, copy }) === JSON.stringify(termsOf(facts, urn, wanted));
+  return JSON.stringify(recordedTerms(facts, urn)) === JSON.stringify(termsOf(facts, urn, wanted));
 }
 
 /** The name of the stack's record, and the name that its record must not have. */

@@ -37,16 +37,16 @@ export async function refuseCopyOverOldData(
   const vms = wants.map(({ name }) => name).filter((name) => !known.includes(name));
   const isKnown = (name: string): boolean =>
     before !== undefined &&
-    (claimed.isCopy ? claimed.clusters.includes(name) : name === before.cluster);
+    (claimed.hasLease ? claimed.clusters.includes(name) : name === before.cluster);
   const clusters = cluster === undefined || isKnown(cluster) ? [] : [cluster];
   if (before !== undefined && vms.length + clusters.length === 0) return;
   const { records, backups, foreign } = await listStack(context, host, {
-    isCopy: true,
+    hasLease: true,
     vms,
     clusters,
   });
   if (before === undefined && records.length > 0) {
-    if (!claimed.isCopy) throw notACopyError(urn, { host, paths: records });
+    if (!claimed.hasLease) throw notACopyError(urn, { host, paths: records });
     // An `up` that was killed before it could record the host has left only its claim.
     const isOurs = checkOwnership(hostClaimText(facts, sharedClaimName(urn)), context) === "owned";
     if (!isOurs || records.length + backups.length > 1) throw leftOver(urn, host);

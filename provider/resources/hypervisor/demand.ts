@@ -2,12 +2,14 @@
  * Adds up what all stacks need of a host, so that a preview can refuse VMs that do not fit. Pure.
  *
  * Each stack on a shared host records a claim there: the sizes of its VMs (`wants`), and the memory
- * to leave to the host itself (the reserve). A copy is a temporary stack, as for a pull request.
+ * to leave to the host itself (the reserve).
  *
  * An example: a host has 64 GiB. `prod` claims 40 GiB with a reserve of 8, and `dev` claims 12 with
  * a reserve of 4. The largest reserve counts, so 64 - 40 - 12 - 8 = 4 GiB are left. If `dev` stops
  * its cluster, its VMs get `freesMemory`, and 16 GiB are left once they are off.
  */
+import { tenancyRules } from "../../../contract/lifetime";
+import type { TenancyKind } from "../../../contract/lifetime";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -19,27 +21,28 @@ import { leavingVms, otherClaims, ownSharedClaim } from "./hostRecords";
 import { withCurrentImagePaths, withoutStoppedVmMemory } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 
-export type MemoryReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB" | "copyOf">;
+export type MemoryReserveKeys = Pick<Inputs, "shared" | "reserveMiB" | "memoryLimitMiB"> &
+  TenancyKind;
 type DemandInputs = MemoryReserveKeys & Pick<Inputs, "host" | "wants" | "renamedVms">;
 
 /**
  * Collects the input of the capacity checks: this stack's VMs, those of other stacks, and the
  * reserve. Stopped clusters need no memory.
  *
- * A copy must never make the checks of a lasting stack fail, so it counts as they do. It includes
+ * A stack that yields to others counts as they do, so that their checks never fail. It includes
  * its own VMs that are being removed.
  */
 export function collectHostDemand(facts: HostFacts, wanted: DemandInputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
   const claims = shared ? otherClaims(host, facts, urn) : [];
-  const isCopy = wanted.copyOf !== undefined;
-  const own = isCopy
+  const { yieldsToOthers } = tenancyRules(wanted);
+  const own = yieldsToOthers
     ? withoutStoppedVmMemory([...wants, ...leavingVms(facts, urn, wants)], facts)
     : withoutStoppedVmMemory(wants).map((vm) =>
         withMemoryAtStart(vm, ownSharedClaim(facts, urn)?.wants ?? []),
       );
   return {
-    shrinksLater: !isCopy && memoryOf(own) > memoryOf(wants),
+    shrinksLater: !yieldsToOthers && memoryOf(own) > memoryOf(wants),
     own: withCurrentImagePaths(own, renamedVms, facts),
     others: claims.map((one) => ({ ...one, vms: withoutStoppedVmMemory(one.vms, facts) })),
     reserve: bindingReserve(facts, wanted, urn, claims),
@@ -59,13 +62,13 @@ function withMemoryAtStart(vm: VmWants, claimed: readonly VmWants[]): VmWants {
 /**
  * The MiB that one site leaves to the host itself: `reserveMiB`, if it is set. Otherwise, on a
  * shared host, it is what the site's memory limit leaves, but at most a quarter, because a small
- * limit may only be the stack's share. A copy without a limit reserves a quarter, because older
- * releases record no reserve.
+ * limit may only be the stack's share. A stack that yields and has no limit reserves a quarter,
+ * because older releases record no reserve.
  */
 export function hostReserveMiB({ memoryKiB }: HostFacts, site: MemoryReserveKeys): number {
   if (site.reserveMiB !== undefined || !site.shared) return site.reserveMiB ?? 0;
   const totalMiB = Math.floor(memoryKiB / 1024);
-  const limit = site.memoryLimitMiB ?? (site.copyOf === undefined ? totalMiB : 0);
+  const limit = site.memoryLimitMiB ?? (tenancyRules(site).yieldsToOthers ? 0 : totalMiB);
   return Math.max(0, Math.min(totalMiB - limit, Math.floor(totalMiB / 4)));
 }
 

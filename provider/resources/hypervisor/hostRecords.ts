@@ -11,6 +11,7 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import type { OwnershipRecord } from "../../../base/record";
 import { makeOwnershipRecord } from "../../../base/ownership";
+import type { Inputs } from "../../../contract/resources/hypervisor";
 import { sortVmWants } from "./reservations";
 import { fromJson } from "../../../contract/json";
 import { nameField } from "../../../contract/resources/fields";
@@ -128,8 +129,38 @@ export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWant
   );
 }
 
+/** The terms that a stack with a lease records. Undefined for any other stack. */
+export function leaseTerms(
+  facts: HostFacts,
+  urn: string,
+  wanted: Pick<Inputs, "copyOf" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">,
+): HostClaimTerms | undefined {
+  const { copyOf: of, cluster, lease: text } = wanted;
+  if (of === undefined) return undefined;
+  const before = ownSharedClaim(facts, urn)?.copy;
+  const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
+  if (text === undefined) return { copy: { ...before, of, clusters, lease: before?.lease ?? "" } };
+  const lease = Buffer.from(text).toString("base64");
+  const { leaseHolderSha256: holderSha256, leaseExpires: expires } = wanted;
+  return {
+    copy: {
+      of,
+      clusters,
+      lease,
+      ...(holderSha256 && { holderSha256 }),
+      ...(expires && { expires }),
+    },
+  };
+}
+
+/** The reserve and the lease in the stack's own shared claim. */
+export function recordedTerms(facts: HostFacts, urn: string): HostClaimTerms {
+  const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
+  return { reserveMiB, copy };
+}
+
 /** The holder and the expiry of a copy, for messages. Undefined if the stack is no copy. */
-export function copyLeaseText(facts: HostFacts, urn: string): string | undefined {
+export function recordedLeaseText(facts: HostFacts, urn: string): string | undefined {
   const copy = ownSharedClaim(facts, urn)?.copy;
   return copy && printable(Buffer.from(copy.lease, "base64").toString());
 }
@@ -190,7 +221,7 @@ export function otherClaims(hostName: string, facts: HostFacts, urn: string): St
       const leaving = claimed.leaving.filter(({ name }) => hasOwnVmRecord(facts, record.urn, name));
       const vms = [...claimed.wants, ...leaving];
       const { cluster, reserveMiB } = claimed;
-      const lease = copyLeaseText(facts, record.urn);
+      const lease = recordedLeaseText(facts, record.urn);
       return { urn: record.urn, vms, cluster, reserveMiB, lease, ...claimedAddresses(claimed) };
     });
 }

@@ -17,7 +17,7 @@ import type { ErasePaths, Scope } from "./stackObjects";
 export function destroyScope({ wants, erase }: Inputs): Scope {
   const { cluster, spared = [] } = erase ?? {};
   const clusters = cluster === undefined ? [] : [cluster];
-  return { isCopy: false, vms: wants.map(({ name }) => name), clusters, spared };
+  return { hasLease: false, vms: wants.map(({ name }) => name), clusters, spared };
 }
 
 const pathsOf = ({ data }: ErasePaths): string => data.join(", ") || "none";
@@ -74,7 +74,7 @@ async function confirmedErasure(
   { host, scope, remedy }: { host: string; scope: Scope; remedy: string },
 ): Promise<ConfirmedErasure | undefined> {
   if (context.confirmation === undefined) return undefined;
-  if (scope.isCopy && context.confirmation.erasesCopy === true) return undefined;
+  if (scope.hasLease && context.confirmation.erasesCopy === true) return undefined;
   const confirmed = context.confirmation.erasures[machineId];
   if (confirmed !== undefined) return confirmed;
   const listing = await listStack(context, host, scope);
@@ -100,7 +100,7 @@ export async function releaseOrEraseHost(
     return releaseHostClaim(context, host);
   }
   const claimed = erasureScopeOfTenancy(facts, urn);
-  if (copyOf !== undefined && claimed.isCopy) {
+  if (copyOf !== undefined && claimed.hasLease) {
     const remedy = `Run: ${ownProjectCommand(`copy up HOLDER --stack ${copyOf}`)}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
     await eraseCopy(context, host, confirmed?.identities);

@@ -1,6 +1,7 @@
 /** The wants of stacks on a host, and the conflicts between them. Pure. */
 import { addressConflicts, wantedVmAddresses } from "../../../base/addresses";
 import { describeStack } from "../../../base/urn";
+import { leaseNote } from "../../../contract/lifetime";
 import { rangeText } from "../../../contract/loadBalancer";
 import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
@@ -19,7 +20,7 @@ export interface StackReservations extends ClusterAddresses {
   /** The name of its cluster, or empty. Records of older versions lack it. */
   cluster?: string | undefined;
   reserveMiB?: number | undefined;
-  /** Only for a copy: its holder and expiry, or empty. */
+  /** Only with a lease: its holder and expiry, or empty. */
   lease?: string | undefined;
 }
 
@@ -65,15 +66,10 @@ export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFact
   });
 }
 
-/** The stack of a claim for messages, with the holder and the expiry of a copy. */
+/** The stack of a claim for messages, with the holder and the expiry of its lease. */
 export function claimHolderText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
-  if (lease === undefined) return describeStack(urn);
-  return `${describeStack(urn)} (a temporary cluster${lease === "" ? "" : `, ${lease}`})`;
+  return describeStack(urn) + leaseNote(lease);
 }
-
-export const REMOVE_COPIES_REMEDY =
-  "To remove a temporary cluster, run copy down HOLDER in its own project, " +
-  "or copy sweep after its expiry.";
 
 /**
  * Everything that this stack and another stack both use, one line each. Names of VMs are unique on

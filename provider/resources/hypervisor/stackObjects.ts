@@ -20,7 +20,7 @@ import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { recordUrnPrefix } from "../vm/rename";
 import { runVmStopScript } from "../vm/start";
-import { copyLeaseText, ownSharedClaim, sharedClaimName } from "./hostRecords";
+import { recordedLeaseText, ownSharedClaim, sharedClaimName } from "./hostRecords";
 
 const ERASE_SECONDS = 3600;
 /** Operations of a killed `up` can still create VMs. */
@@ -28,7 +28,8 @@ const ATTEMPTS = 3;
 
 /** What a listing or an erasure covers, beyond what the ownership records say. */
 export interface Scope {
-  isCopy: boolean;
+  /** The tenancy has a lease, so an erasure keeps nothing. */
+  hasLease: boolean;
   vms: readonly string[];
   clusters: readonly string[];
   /** VMs whose data stays. */
@@ -81,11 +82,11 @@ export interface StackObjects {
  * files.
  */
 function parametersOf(urn: string, scope: Scope) {
-  const { isCopy, vms, clusters, spared = [], isRemoved, only } = scope;
+  const { hasLease, vms, clusters, spared = [], isRemoved, only } = scope;
   return {
     stack: recordUrnPrefix(urn),
     claim: sharedClaimName(urn),
-    copy: isCopy ? "yes" : "no",
+    copy: hasLease ? "yes" : "no",
     removed: isRemoved === true ? "yes" : "no",
     vms: vms.join(" "),
     clusters: clusters.join(" "),
@@ -135,7 +136,7 @@ export async function eraseStackData(context: Context, name: string, scope: Scop
 export function erasureScopeOfTenancy(facts: HostFacts, urn: string): Scope {
   const { copy, wants = [], leaving = [] } = ownSharedClaim(facts, urn) ?? {};
   const vms = [...wants, ...leaving].map(({ name }) => name);
-  return { isCopy: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
+  return { hasLease: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
 }
 
 /**
@@ -148,10 +149,10 @@ export async function objectsOn(context: Context, host: string): Promise<StackOb
   const { data, identities, records } = await listStack(context, host, scope);
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
-  const lease = copyLeaseText(facts, context.urn) ?? "";
+  const lease = recordedLeaseText(facts, context.urn) ?? "";
   const { holderSha256, expires } = ownSharedClaim(facts, context.urn)?.copy ?? {};
   const { machineId } = facts;
-  const { isCopy } = scope;
+  const isCopy = scope.hasLease;
   return { host, machineId, isCopy, lease, holderSha256, expires, paths, identities };
 }
 
@@ -181,7 +182,7 @@ export async function eraseCopy(
   const attempt = async (): Promise<void> => {
     const facts = await context.pool.get(host).read(context);
     const scope = erasureScopeOfTenancy(facts, context.urn);
-    if (!scope.isCopy) return;
+    if (!scope.hasLease) return;
     if (listed !== undefined) await requireListed(context, host, scope, listed);
     await Promise.all(ownVms(facts, context.urn).map((vm) => removeVm(context, host, facts, vm)));
     await eraseStackData(context, host, { ...scope, listed });

@@ -5,6 +5,7 @@
  */
 import { describeStack } from "../../../base/urn";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
+import { tenancyRules } from "../../../contract/lifetime";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { ownVms } from "../../../observation/stackRecords";
 import type { Context } from "../../lifecycle/resource";
@@ -19,7 +20,7 @@ export const isVmStated = ({ wants, renamedVms, movedVms = {} }: Inputs, vm: str
 
 /** For a host that the state lacks. Its other VMs, such as abandoned ones, stay as they are. */
 export function listTakenOverVms({ urn }: Context, wanted: Inputs, facts: HostFacts): string[] {
-  if (wanted.copyOf !== undefined) return [];
+  if (!tenancyRules(wanted).takesOverVms) return [];
   return ownVms(facts, urn).filter((vm) => isVmStated(wanted, vm));
 }
 

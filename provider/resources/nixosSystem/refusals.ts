@@ -4,10 +4,11 @@ import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
+import { leaseRemedy } from "../../../contract/lifetime";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
-import { copyLeaseText } from "../hypervisor/hostRecords";
-import { REMOVE_COPIES_REMEDY, claimHolderText } from "../hypervisor/reservations";
+import { recordedLeaseText } from "../hypervisor/hostRecords";
+import { claimHolderText } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";
 import type { Inputs } from "./state";
 
@@ -17,7 +18,7 @@ function runningOfOthers(facts: HostFacts, urn: string) {
     const record = parseRecord(facts.records.get(`vms/${name}`));
     if (isVmDown(vm) || record === undefined) return [];
     if (urnStackPrefix(record.urn) === urnStackPrefix(urn)) return [];
-    return [{ name, urn: record.urn, lease: copyLeaseText(facts, record.urn) }];
+    return [{ name, urn: record.urn, lease: recordedLeaseText(facts, record.urn) }];
   });
 }
 
@@ -61,7 +62,7 @@ export function refuseUnsafeReboot(
       running.map((vm) => `VM ${vm.name} of ${claimHolderText(vm)}`).join(", "),
     "Stop them in their site first, a whole cluster with cluster.running: false. Or set " +
       "rebootPolicy: never for this hypervisor: the system is then switched without a reboot." +
-      (running.some(({ lease }) => lease !== undefined) ? ` ${REMOVE_COPIES_REMEDY}` : ""),
+      leaseRemedy(running),
   );
 }
 

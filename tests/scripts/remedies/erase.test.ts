@@ -6,7 +6,7 @@ import { dirname } from "node:path";
 import { parseProviderConfig } from "../../../base/parseConfig";
 import { urnPrefixForStack } from "../../../base/urn";
 import type { WireMap } from "../../../base/wire";
-import { purgeSiteCopy } from "../../../operations/erase/purge";
+import * as removal from "../../../operations/erase/copies/remove";
 import type { Terminal } from "../../../operations/terminal/terminal";
 import { StackHosts } from "../../../operations/stack/stackHosts";
 import { sharedClaimName } from "../../../provider/resources/hypervisor/hostRecords";
@@ -146,7 +146,7 @@ describe("a copy", () => {
     const all = new StackHosts({ config, resources: [], prefix }, new AbortController().signal);
     return work(all).finally(() => all.close());
   }
-  const removeCopy = (name = NAME) => withHosts((hosts) => hosts.removeCopy(name));
+  const removeCopy = (name = NAME) => withHosts((hosts) => removal.removeCopy(hosts, name));
 
   let before: string[];
   beforeEach(async () => {
@@ -170,7 +170,7 @@ describe("a copy", () => {
     put("microvms/dev-2-a/etc/secret");
     const [fresh, holder] = newStack("dev-2");
     const purge = (hosts: StackHosts) =>
-      purgeSiteCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
+      removal.purgeSiteCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
     await followRemedy(holder, {
       refused: site(),
       says: ["of an earlier temporary cluster", "pulumi-microvm purge dev-2 --stack dev-2"],

@@ -7,6 +7,7 @@ import type { SiteModel, VmModel } from "../../../../site/model";
 import { nodeLabels } from "../../../../site/vm/nodeLabels";
 import type { NewHost } from "../hosts";
 import { CEPH_CONTROLLER_MIB, CEPH_WORKER_MIB, roomOf } from "../proposal";
+import { recipeOn } from "../recipe";
 
 export const OSD_VOLUME = "osd";
 
@@ -41,7 +42,9 @@ export const hasVolume = ({ volumes }: VmModel): boolean =>
  */
 export function chooseCephLayout({ vms }: SiteModel, hosts: readonly NewHost[]): Ceph {
   const ceph: Ceph = { workers: [], sizeMiB: MAX_OSD_MIB, reasons: [] };
-  for (const { name, facts, copies: stacks = 1 } of hosts) {
+  for (const host of hosts) {
+    const { name, facts } = host;
+    const stacks = recipeOn(host).stackCount;
     const own = vms.filter(({ hypervisor }) => hypervisor === name);
     const workers = own.filter(({ role, running }) => role === "worker" && running);
     if (workers.length === 0) continue;

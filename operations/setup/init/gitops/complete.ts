@@ -56,7 +56,7 @@ export const commitGitOpsSetup = (
 
 /** Existing secrets stay. */
 async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
-  const { keyFile, copiesKeyFile } = gitOps;
+  const { keyFile, testKeyFile } = gitOps;
   const { directory, root } = init;
   const secrets = await stackSecrets(init);
   if (!secrets.has("giteaPassword")) {
@@ -71,16 +71,16 @@ async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
     if (stated === undefined) await setStackSecret(init, "ageKey", saved);
     return;
   }
-  if (copiesKeyFile !== undefined && stated === undefined) {
-    await setStackSecret(init, "ageKey", await ensureKeyFile(copiesKeyFile));
+  if (testKeyFile !== undefined && stated === undefined) {
+    await setStackSecret(init, "ageKey", await ensureKeyFile(testKeyFile));
   }
   const hasExample = rules.search(EXAMPLE_AGE_KEY) >= 0;
-  // The key of temporary clusters must not open the secrets of the other stacks.
-  const own = copiesKeyFile === undefined ? stated : undefined;
+  // A key that tests can read must not open the secrets of the other stacks.
+  const own = testKeyFile === undefined ? stated : undefined;
   const key = hasExample ? await ensureKeyFile(keyFile, own) : readIfExists(keyFile);
   const recipient = key === undefined ? undefined : await recipientOf(key);
   if (key === undefined || recipient === undefined || !(hasExample || rules.includes(recipient))) {
-    if ((copiesKeyFile ?? stated) !== undefined) return;
+    if ((testKeyFile ?? stated) !== undefined) return;
     throw new Error(
       `${SOPS} has a key that is not in ${keyFile}. Give the stack its private key: ` +
         pulumiCommand("config set", "--secret ageKey <KEY_FILE"),
@@ -91,7 +91,7 @@ async function setSecrets(init: InitArgs, gitOps: GitOpsSetup): Promise<void> {
     writeAtomically(join(directory, SOPS), text, 0o666);
   }
   const [identity = key] = /^AGE-\S+/m.exec(key) ?? [];
-  if (copiesKeyFile !== undefined || stated?.includes(identity) === true) return;
+  if (testKeyFile !== undefined || stated?.includes(identity) === true) return;
   // The earlier key stays, because it opens the backups of the cluster.
   await setStackSecret(init, "ageKey", stated === undefined ? key : `${stated}\n${key}`);
 }

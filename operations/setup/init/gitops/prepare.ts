@@ -11,6 +11,7 @@ import { installRemedy } from "../../../terminal/programs";
 import { askYesNo } from "../../../terminal/question";
 import type { OtherSiteFile } from "../otherSites";
 import type { Vm } from "../proposal";
+import { recipeOfSite } from "../recipe";
 import { readIfExists } from "../repository";
 import type { InitArgs } from "../request";
 
@@ -23,8 +24,8 @@ export interface GitOpsSetup {
   hasOwnApps: boolean;
   /** The stack's own with `hasOwnApps`, otherwise that of the project. */
   keyFile: string;
-  /** Of a site with copies. A test in a copy can read it, so it must not open the other stacks. */
-  copiesKeyFile?: string | undefined;
+  /** Of a site that borrows its apps. Tests can read it, so it must not open the other stacks. */
+  testKeyFile?: string | undefined;
 }
 
 export const TREE = "gitops";
@@ -44,12 +45,12 @@ export const otherSitesWithTree = ({ otherSites, sitePath }: InitArgs): OtherSit
  * first one. A stack that has its tree keeps the layout when init runs again.
  */
 export function needsOwnApps(request: InitArgs): boolean {
-  const { directory, shortStack, site, copies } = request;
-  if (copies !== undefined) return false;
+  const { directory, shortStack, site, recipe } = request;
+  if (recipe.borrowsApps) return false;
   if (site?.model.gitOps?.tree !== undefined) {
     return existsSync(join(directory, TREE, ownAppsPath(shortStack)));
   }
-  return otherSitesWithTree(request).some(({ model }) => model?.copies === undefined);
+  return otherSitesWithTree(request).some(({ model }) => !recipeOfSite(model).borrowsApps);
 }
 
 /** Asks the user whether to set up Flux, but only for a new site with a cluster. */
@@ -67,7 +68,7 @@ const PACKAGES = { git: "git", flux: "fluxcd", "age-keygen": "age" };
 
 /** Checks the programs and the Git repository, and exports Flux's manifests if necessary. */
 export async function prepareGitOpsSetup(request: InitArgs): Promise<GitOpsSetup> {
-  const { directory, project, shortStack, copies } = request;
+  const { directory, project, shortStack, recipe } = request;
   const missing = Object.entries(PACKAGES).filter(([name]) => findProgram(name) === undefined);
   if (missing.length > 0) {
     failUsage(
@@ -92,7 +93,7 @@ export async function prepareGitOpsSetup(request: InitArgs): Promise<GitOpsSetup
     branch,
     hasOwnApps,
     keyFile: hasOwnApps ? ownKeyFile : keyFile,
-    copiesKeyFile: copies === undefined ? undefined : ownKeyFile,
+    testKeyFile: recipe.borrowsApps ? ownKeyFile : undefined,
   };
 }
 

@@ -3,15 +3,16 @@ import { ipNetwork } from "../../../../contract/ip";
 import { rangeText } from "../../../../contract/loadBalancer";
 import { isWorker } from "../../../../contract/names";
 import type { SiteModel, VmModel } from "../../../../site/model";
+import { siteTraits } from "../../../../site/traits";
 import { findFreeAddresses } from "../freeAddresses";
 import type { LanToScan } from "../freeAddresses";
 import type { NewHost } from "../hosts";
 import { formatCidr, isPublicNetwork } from "../lan";
 import { NO_RANGE, takenAddresses } from "../plan";
 import type { InitPlan } from "../plan";
+import { recipeOfSite } from "../recipe";
 import { serviceRangeLine } from "../report";
 import type { InitArgs } from "../request";
-import { serviceAddressCount } from "../serviceRange";
 import { editSiteText, insertYamlEntries } from "../siteText";
 import type { GitOpsTreeFiles } from "./tree";
 
@@ -55,7 +56,7 @@ export async function addServiceAddresses(
   const isUnasked = stated === undefined && lan !== undefined && lan.link === undefined;
   return {
     siteText,
-    summary: stated ? [] : [serviceRangeLine(range, plan.model.copies)],
+    summary: stated ? [] : [serviceRangeLine(range, siteTraits(plan.model).spread)],
     notes: isUnasked
       ? [`No host is in ${lan.network} yet. Make sure that ${rangeText(range)} is free.`]
       : [],
@@ -70,10 +71,11 @@ async function freeRange(
 ): Promise<string[]> {
   // The neighbours in a public network may belong to others.
   if (range === undefined && isPublicNetwork(lan.network)) return [];
-  const { copies } = model;
+  const { spread } = siteTraits(model);
+  const recipe = recipeOfSite(model);
   const taken = takenAddresses([{ text, model }, ...otherSites]);
-  const wanted = { machines: 0, services: serviceAddressCount(copies?.count) };
-  return (await findFreeAddresses(lan, wanted, { hosts, range, taken, copies })).services;
+  const wanted = { machines: 0, services: recipe.serviceAddressCount };
+  return (await findFreeAddresses(lan, wanted, { hosts, range, taken, spread, recipe })).services;
 }
 
 const networkOfVm = ({ ip, prefixLength }: VmModel): string => ipNetwork(`${ip}/${prefixLength}`);

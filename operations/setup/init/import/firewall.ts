@@ -6,8 +6,8 @@ import { printable } from "../../../../base/printable";
 import { ipOfCidr, ipNetwork } from "../../../../contract/ip";
 import { capList } from "../../../../contract/plural";
 import type { SiteModel, VmModel } from "../../../../site/model";
+import { indentLines } from "../indent";
 import type { InventoryVm } from "../inventory/machines";
-import { indentLines } from "../report";
 import type { HostVmSurvey } from "./reading";
 
 const MAX_RULES = 20;

@@ -3,6 +3,7 @@ import { sha256 } from "../../../../base/hash";
 import type { StackName } from "../../../../base/urn";
 import { copyDownCommand, copySweepCommand } from "../../../../operations/copies/command";
 import { copyUpCommand } from "../../../../operations/copies/command";
+import * as removal from "../../../../operations/erase/copies/remove";
 import { CopyStackBackend } from "../../../../operations/lock/backend";
 import { withOpenHosts } from "../../../../operations/stack/stackHosts";
 import { makeStdioTerminal } from "../../../../operations/terminal/terminal";
@@ -77,11 +78,12 @@ function leasedCopy(expires = FUTURE) {
       const found = names.filter((name) => stack === "dev-1" && records.has(name));
       return Promise.resolve(found.map((host) => ({ ...OBJECTS, host, expires })));
     },
-    removeCopy: ({ stack }: StackName, names = ["hv1", "hv2"]) => {
-      steps.push(`erase ${stack}`);
-      return Promise.resolve(names.map((name) => records.delete(name)));
-    },
   };
+  jest.spyOn(removal, "removeCopy").mockImplementation((_hosts, { stack }, names) => {
+    steps.push(`erase ${stack}`);
+    for (const name of names ?? ["hv1", "hv2"]) records.delete(name);
+    return Promise.resolve([]);
+  });
   jest.spyOn(CopyStackBackend, "open").mockResolvedValue(backend);
   jest.mocked(withOpenHosts).mockImplementation((_stack, _signal, work) => work(hosts));
   return { backend, leases, records, inMaintenance, steps };

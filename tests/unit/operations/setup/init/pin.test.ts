@@ -9,6 +9,7 @@ import {
   parseGitPin,
   packSelf,
 } from "../../../../../operations/setup/init/pin";
+import { PERMANENT_RECIPE } from "../../../../../operations/setup/init/recipe";
 import {
   projectFiles,
   ciWorkflowFiles,
@@ -65,7 +66,7 @@ test("the flake and a host get the commit, and npm the compiled package", () => 
   const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
   const files = new Map([
     ...projectFiles({ ...project, root: packageRoot(), pin: PIN }),
-    ...ciWorkflowFiles(packageRoot(), "1.10", false),
+    ...ciWorkflowFiles(packageRoot(), "1.10", PERMANENT_RECIPE),
   ]);
   const text = (path: string): string => String(files.get(path)?.content);
   expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
