@@ -158,7 +158,7 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
   afterAll(() => rmSync(directory, { recursive: true }));
 
   test("a backup is on two hypervisors, encrypted, and can be checked", async () => {
-    const [, keygen = []] = section("Create a key");
+    const keygen = ["age-keygen", "-o", at(KEY)];
     const recipient = /age1\w+/.exec(await ok(run(keygen)))?.[0] ?? "";
     const backup = { recipients: [recipient], keep: 2, schedule: "daily" };
     withBackups = { ...clusterSite(shape), "cluster.backup": backup };
