@@ -5,7 +5,7 @@ import type { ExitCode } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 import { writeAtomically } from "./init/repository";
 import { WORKFLOW_CONFLICT_REMEDY, findInstalledWorkflows } from "./workflows/installed";
-import { mergeWorkflow, readEarlierWorkflows } from "./workflows/merge";
+import { mergeWorkflow } from "./workflows/merge";
 
 export interface RenewedWorkflow {
   name: string;
@@ -24,9 +24,7 @@ export async function renewWorkflowsCommand(
     return EXIT.done;
   }
   for (const { name, hasConflicts } of workflows) {
-    terminal.print(
-      `${name}: ${hasConflicts ? "your edits conflict with the template" : "renewed"}`,
-    );
+    terminal.print(`${name}: ${hasConflicts ? "has conflicts with the template" : "renewed"}`);
   }
   const isComplete = !workflows.some(({ hasConflicts }) => hasConflicts);
   if (!isComplete) terminal.print(WORKFLOW_CONFLICT_REMEDY);
@@ -37,12 +35,10 @@ export async function renewWorkflowsCommand(
 /** Returns the workflows that were not current. */
 export async function renewWorkflows(project: string): Promise<RenewedWorkflow[]> {
   const workflows = findInstalledWorkflows(project).filter(({ status }) => status !== "current");
-  if (workflows.length === 0) return [];
-  const releases = await readEarlierWorkflows();
   const results: RenewedWorkflow[] = [];
   for (const workflow of workflows) {
     const { file, name, status } = workflow;
-    const merged = status === "outdated" ? await mergeWorkflow(workflow, releases) : undefined;
+    const merged = status === "outdated" ? await mergeWorkflow(project, workflow) : undefined;
     if (merged !== undefined) writeAtomically(file, merged.text, statSync(file).mode);
     const hasConflicts = merged?.hasConflicts ?? true;
     results.push({ name, isChanged: merged !== undefined, hasConflicts });

@@ -4,15 +4,16 @@
  * An example: a user has revision 1 of `destroy.yml`, with another runner and a further secret. The
  * released file of that revision is the common base. The result has what the template has changed
  * since, the runner and the secret.
+ *
+ * The base comes from the project's package, which `upgrade` replaces last. If that has another
+ * revision, nothing tells an edit from a change of the template, so each difference is a conflict.
  */
-import { cpSync, readdirSync, writeFileSync } from "node:fs";
-import { dirname, join, parse } from "node:path";
-import { gitEnvironment, gitOutput, runGit } from "../../../base/git";
+import { writeFileSync } from "node:fs";
+import { join, parse } from "node:path";
+import { tryReadFile } from "../../../base/files";
+import { runGit } from "../../../base/git";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
-import { compareVersions } from "../../../base/version";
 import { CliError, EXIT } from "../../terminal/errors";
-import { packageRoot, readFilesBelow } from "../init/pin";
-import type { RepoFiles } from "../init/pin";
 import { templateDir, templateForStack } from "../init/repository";
 import { workflowRevision } from "./installed";
 import type { InstalledWorkflow } from "./installed";
@@ -23,49 +24,23 @@ const STACK = /^ +STACK: (?:\$\{\{ (?:vars\.SITE_STACK \|\| )?)?["']?([\w.-]+)(?
 /** Up to this exit code, `git merge-file` returns the number of conflicts. */
 const MOST_CONFLICTS = 127;
 
-/**
- * The workflows of earlier releases, the newest first. Each patch leads back from the workflows of
- * the next newer release to those of the version in its name.
- */
-export function readEarlierWorkflows(): Promise<RepoFiles[]> {
-  const root = packageRoot();
-  const patches = join(root, "templates", "earlier-workflows");
-  const names = readdirSync(patches)
-    .filter((name) => name.endsWith(".patch"))
-    .sort((a, b) => compareVersions(b, a));
-  return withPrivateDirectory(async (directory) => {
-    for (const forge of [".github", ".gitea"]) {
-      cpSync(join(templateDir(root), forge), join(directory, forge), { recursive: true });
-    }
-    // Within a repository, Git would look for the files at its root.
-    const env = gitEnvironment({ GIT_CEILING_DIRECTORIES: dirname(directory) });
-    const apply = ["-c", "core.autocrlf=false", "apply", "--unidiff-zero"];
-    const releases: RepoFiles[] = [];
-    for (const name of names) {
-      await gitOutput(directory, [...apply, join(patches, name)], { env });
-      releases.push(readFilesBelow(directory));
-    }
-    return releases;
-  });
-}
-
 export interface MergedWorkflow {
   text: string;
   hasConflicts: boolean;
 }
 
 export async function mergeWorkflow(
+  project: string,
   { file, text, origin, template }: InstalledWorkflow,
-  releases: readonly RepoFiles[],
 ): Promise<MergedWorkflow> {
   const own = text.replaceAll("\r\n", "\n");
   const isCopy = parse(file).name !== parse(origin).name;
-  const base = releases
-    .flatMap((files) => files.get(origin)?.content.toString() ?? [])
-    .find((version) => workflowRevision(version) === workflowRevision(own));
+  const installed = templateDir(join(project, "node_modules", "pulumi-microvm"));
+  const released = tryReadFile(join(installed, origin)) ?? "";
+  const base = workflowRevision(released) === workflowRevision(own) ? released : "";
   const merged = await mergeTexts({
     yours: own,
-    base: withOwnSettings(base ?? "", own, isCopy),
+    base: withOwnSettings(base, own, isCopy),
     template: withOwnSettings(template, own, isCopy),
   });
   return own === text ? merged : { ...merged, text: merged.text.replaceAll("\n", "\r\n") };

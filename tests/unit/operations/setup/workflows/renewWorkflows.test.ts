@@ -1,14 +1,5 @@
 /** `validate` names outdated workflows, and `renew-workflows` renews them. */
-import { spawnSync } from "node:child_process";
-import {
-  cpSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
+import { globSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { sha256 } from "../../../../../base/hash";
 import { checkout } from "../../../../../lab/paths";
@@ -18,28 +9,15 @@ import { read } from "../../../../documents";
 import { place, run, useStandIns } from "../../../cli/standIns";
 
 const DESTROY = ".github/workflows/destroy.yml";
+const RELEASED = `node_modules/pulumi-microvm/templates/site/${DESTROY}`;
 
-let packageDirectory = checkout;
 let project: string;
 
-jest.mock("../../../../../operations/setup/init/pin", () => ({
-  ...jest.requireActual<object>("../../../../../operations/setup/init/pin"),
-  packageRoot: () => packageDirectory,
-}));
-
 useStandIns();
-beforeAll(() => {
-  // A package with one more patch, which leads back to `oldDestroy`.
-  packageDirectory = place("package");
-  cpSync(join(checkout, "templates"), join(packageDirectory, "templates"), { recursive: true });
-  const labels = ["--label", `a/${DESTROY}`, "--label", `b/${DESTROY}`];
-  const files = [join(checkout, "templates/site", DESTROY), "-"];
-  const { stdout } = spawnSync("diff", ["-U0", ...labels, ...files], { input: oldDestroy() });
-  writeFileSync(join(packageDirectory, "templates/earlier-workflows/99.0.0.patch"), stdout);
-});
 beforeEach(() => {
   project = mkdtempSync(place("project"));
   put("Pulumi.yaml", "name: site\n");
+  put(RELEASED, oldDestroy());
 });
 afterEach(() => rmSync(project, { recursive: true }));
 
@@ -56,7 +34,7 @@ const oldDestroy = (): string =>
     .replace(/revision \d+/, "revision 0")
     .replace("destroy --confirm", "destroy --yes");
 
-test("a change of a workflow needs a higher revision and a patch, and then its hash here", () => {
+test("a change of a workflow needs a higher revision, and then its hash here", () => {
   const paths = globSync("templates/site/.git*/workflows/*", { cwd: checkout }).sort();
   expect(sha256(paths.map((path) => read(path)).join("")).slice(0, 12)).toBe("5886d3dfdf30");
 });
@@ -101,6 +79,17 @@ test("a conflict keeps both sides, and is named until it is resolved", async () 
   expect(outdatedWorkflowWarnings(project)).toEqual([expect.stringContaining("has conflicts")]);
   expect(await renew()).toMatchObject({ code: 5 });
   expect(get(DESTROY)).toBe(merged);
+});
+
+test("if the package is already new, each difference is a conflict, and no edit is lost", async () => {
+  put(RELEASED, template(DESTROY));
+  const edited = `${oldDestroy().replace(/.*install-nix-action.*\n/, "")}          MINE: a\n`;
+  put(DESTROY, edited);
+  expect(await renew()).toMatchObject({ code: 5 });
+  const conflict = /^<{7} yours\n([^]*?)^={7}\n([^]*?)^>{7} template\n/gm;
+  expect(get(DESTROY).replace(conflict, "$1")).toBe(edited);
+  expect(get(DESTROY).replace(conflict, "$2")).toBe(template(DESTROY));
+  expect(get(DESTROY).match(conflict)?.length).toBeGreaterThan(1);
 });
 
 test("a copy for another stack does not follow the common variable", async () => {
