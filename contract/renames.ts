@@ -12,7 +12,6 @@ export const renameOriginSchema = z.object({
   by: z.string().describe("The renamed object of the tree."),
   was: z.string().describe("That object under its former name."),
 });
-export type RenameOrigin = z.infer<typeof renameOriginSchema>;
 
 const pvcRename = z
   .object({

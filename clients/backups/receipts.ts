@@ -132,12 +132,6 @@ export interface BackupAttempt {
   drafts: string[];
 }
 
-/** The oldest first. `listed`: snapshots of the claim's namespace. */
-export const listClaimSnapshots = (
-  listed: readonly ListedSnapshot[],
-  claim: string,
-): ClaimSnapshot[] => listBackupAttempts(listed, claim).flatMap(({ snapshot }) => snapshot ?? []);
-
 /** The snapshots and the receipts of each claim, by NAMESPACE/NAME. Leaves out all others. */
 export function groupByClaim(all: readonly StoredSnapshot[]): Map<string, StoredSnapshot[]> {
   const groups = new Map<string, StoredSnapshot[]>();

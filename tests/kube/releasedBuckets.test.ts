@@ -2,13 +2,14 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { groupByClaim, listClaimSnapshots } from "../../clients/backups/receipts";
+import { groupByClaim } from "../../clients/backups/receipts";
 import { Restic } from "../../clients/backups/restic";
 import { chooseClaimSnapshotsToForget } from "../../clients/backups/retention";
 import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../contract/backups";
 import { parseVmMarks } from "../../contract/vmMarks";
 import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
 import { RECORDED_MARKS, REPOSITORIES, unpackRecordedBucket } from "../../lab/release/bucket";
+import { listClaimSnapshots } from "../claimSnapshots";
 import { releasesWith } from "../releases";
 
 const path = process.env["PATH"];

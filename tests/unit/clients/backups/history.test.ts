@@ -4,10 +4,10 @@ import {
   divideClaimHistory,
   findUnrestoredSnapshot,
 } from "../../../../clients/backups/history";
-import { listClaimSnapshots } from "../../../../clients/backups/receipts";
 import type { ClaimSnapshot } from "../../../../clients/backups/receipts";
 import { listPersistentVolumes } from "../../../../clients/kube/volumes";
 import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../contract/claimBackups";
+import { listClaimSnapshots } from "../../../claimSnapshots";
 import { VOLUMES, clusterWith } from "../apps/objects";
 
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;

@@ -3,7 +3,7 @@ import fc from "fast-check";
 import { DAY_MS } from "../../../../base/wait";
 import { chooseClaimSnapshot, divideClaimHistory } from "../../../../clients/backups/history";
 import { judgeClaimBackups } from "../../../../clients/backups/judge";
-import { listBackupAttempts, listClaimSnapshots } from "../../../../clients/backups/receipts";
+import { listBackupAttempts } from "../../../../clients/backups/receipts";
 import type { StoredSnapshot } from "../../../../clients/backups/receipts";
 import {
   chooseClaimSnapshotsToForget,
@@ -11,6 +11,7 @@ import {
 } from "../../../../clients/backups/retention";
 import { retentionSchema } from "../../../../contract/backups";
 import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE } from "../../../../contract/claimBackups";
+import { listClaimSnapshots } from "../../../claimSnapshots";
 import { SOAK } from "../../../selection";
 import { SETTINGS, boundClaim, parseClaimsAndVolumes, snapshotsOf, volumeName } from "./bucket";
 import type { Attempt } from "./bucket";
