@@ -11,7 +11,6 @@ import { ageRecipientsOf } from "../gitops/decryption";
 import { withCopyFingerprint } from "../site/cluster/bucket";
 import { clusterBackupRecipients } from "../site/cluster/recipients";
 import { listStoppedMembers } from "../site/cluster/stoppedMembers";
-import { hasBucketOnlyInTree } from "../site/gitops/backups";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { BucketModel, SiteModel } from "../site/model";
 import type { Cluster } from "./cluster";
@@ -75,7 +74,7 @@ export function earlierBackupsArgs(
 ): Pick<ProviderArgs, "backupRepository" | "backupCredentials"> {
   if (model.copy !== undefined) return {};
   const bucket = model.cluster?.backup?.bucket;
-  if (bucket === undefined) return hasBucketOnlyInTree(model) ? { backupRepository: "" } : {};
+  if (bucket === undefined) return {};
   const backupRepository = repositoryOfStack(bucket);
   const { password, accessKey, secretKey } = bucketArgs(bucket);
   const backupCredentials = pulumi

@@ -351,11 +351,7 @@ function registerGitOps(
   if (cluster === undefined || gitOps === undefined) return undefined;
   const nodes = nodesOf(model.vms);
   const isStopped = stopsApi(model.vms);
-  const isCopy = model.copy !== undefined;
-  return new GitOpsComponent(
-    { ...gitOps, cluster, resource, after, nodes, isStopped, isCopy },
-    options,
-  );
+  return new GitOpsComponent({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
 }
 
 /** With a GitOps tree, Flux applies the pool and the policy instead. */

@@ -96,6 +96,7 @@ export const BACKUP_KEY_REMEDY =
   "age takes SSH keys only of the types Ed25519 and RSA. Add such a key to ssh.operatorKeys, or " +
   "set cluster.backup.recipients to the public key that age-keygen prints. Then run up.";
 
-export const BUCKET_IN_TREE = "only the GitOps tree names the bucket of the backups";
+export const BUCKET_IN_TREE = "the GitOps tree still has K8up, which this release does not run";
 export const MOVE_BUCKET_REMEDY =
-  "Move it to the site file, and repeat the command: " + ownCommand("backup setup --no-deploy");
+  "Move its settings to the site file, and repeat the command: " +
+  ownCommand("backup setup --no-deploy");

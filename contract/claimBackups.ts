@@ -1,17 +1,5 @@
-/** Names that the backups of claims use in the GitOps tree and in the cluster. */
+/** Names that the backups of claims use in the cluster. */
 import { DOCS } from "./manual";
-
-/** The directory of a tree in which earlier releases have put K8up. */
-export const CLAIM_BACKUPS_DIRECTORY = "claim-backups";
-
-/** The setting with PROJECT.STACK, which is the end of the address of a stack's repository. */
-export const BACKUP_PATH_SETTING = "CLAIM_BACKUP_PATH";
-
-/** The setting with the schedule by which the daily check expects backups of the cluster. */
-export const CLUSTER_BACKUP_SETTING = "CLUSTER_BACKUP_SCHEDULE";
-
-/** The setting with the members that the daily check does not expect to run: `kc3/kw3`. */
-export const STOPPED_MEMBERS_SETTING = "STOPPED_CLUSTER_MEMBERS";
 
 export const CLAIM_BACKUPS_PAGE = `${DOCS}/backups.md`;
 

@@ -36,7 +36,7 @@ import type { PersistentVolume } from "../clients/kube/volumes";
 import { listOwedData } from "../clients/owed/records";
 import type { OwedData } from "../contract/owedData";
 import type { ClusterMember } from "../contract/resources/config";
-import { hasOurK8up, observeClaimBackups, observeDailyCheck } from "./claimBackups";
+import { observeClaimBackups, observeDailyCheck } from "./claimBackups";
 import type { DailyCheck } from "./claimBackups";
 import type { ReadContext } from "./connections";
 import { observeDiskReports } from "./diskReports";
@@ -63,8 +63,6 @@ export interface AppsStatus {
   dailyCheck: Reading<DailyCheck | undefined>;
   /** The PVCs that need no backup, also without a bucket. */
   excludedClaims: Reading<string[]>;
-  /** Whether `backup setup` has yet to replace the K8up of an earlier release. */
-  hasK8up: Reading<boolean>;
   /** The members that the check has found down, and that are no longer. */
   mendedMembers: Reading<string[]>;
   /** The released volumes whose data is gone. */
@@ -90,7 +88,6 @@ export const unreadApps = (unread: UnreadPart): AppsStatus => ({
   backups: unread,
   dailyCheck: unread,
   excludedClaims: unread,
-  hasK8up: unread,
   mendedMembers: unread,
   lostVolumes: unread,
   strayDirectories: unread,
@@ -147,14 +144,13 @@ export async function readAppsStatus(
   const readCheck = (settings: InstalledBackups) => observeDailyCheck(objects, settings);
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });
 
-  const [unready, claims, terminatingClaims, backups, dailyCheck, hasK8up, ...terminating] =
+  const [unready, claims, terminatingClaims, backups, dailyCheck, ...terminating] =
     await Promise.all([
       readUnready(),
       takeReading("the PVCs", readClaims()),
       takeReading("the PVCs", findTerminatingClaims(objects, listPods, now)),
       takeReading("the backups of PVCs", withBucket(readBackups)),
       takeReading("the check of the backups", withBucket(readCheck)),
-      takeReading("the backups of PVCs", hasOurK8up(objects)),
       ...lists.map(([kind, path]) =>
         takeReading(`the kind ${kind}`, findTerminatingObjects(objects, kind, path, now)),
       ),
@@ -178,7 +174,6 @@ export async function readAppsStatus(
     backups,
     dailyCheck,
     excludedClaims,
-    hasK8up,
     mendedMembers,
     lostVolumes,
     strayDirectories: NOT_NEEDED,

@@ -11,7 +11,6 @@ import type { ClaimBackups } from "../clients/backups/judge";
 import type { StoredSnapshot } from "../clients/backups/receipts";
 import { adviseOnBucket } from "../clients/backups/resticErrors";
 import { ANSWER_SECONDS } from "../clients/host/guest";
-import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
 import { listPersistentVolumes, listVolumeClaims } from "../clients/kube/volumes";
 import { listBucketSnapshots, openBackupAgents } from "./backupAgent";
@@ -67,13 +66,4 @@ export async function observeDailyCheck(
     clusterSchedule === "none" ? undefined : readClusterUpload(objects),
   ]);
   return { created, checkSchedule, clusterSchedule, result, upload };
-}
-
-/** Whether the cluster still has the K8up of an earlier release, which `backup setup` replaces. */
-export async function hasOurK8up(objects: ObjectApi): Promise<boolean> {
-  const [store, schedules] = await Promise.all([
-    objects.get("/api/v1/namespaces/k8up/configmaps/backup-store"),
-    objects.list("/apis/k8up.io/v1/schedules", ONE_PAGE),
-  ]);
-  return store !== undefined || schedules.some(({ metadata }) => metadata.name === "claim-backups");
 }

@@ -1,19 +1,16 @@
 /** The site of a stack, among the other sites of its repository. It reads their files. */
-import { existsSync } from "node:fs";
-import { join, parse } from "node:path";
+import { parse } from "node:path";
 import { parseDocument } from "yaml";
 import { tryReadFile } from "../base/files";
 import { shellWord } from "../base/shell";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
-import { BACKUP_PATH_SETTING, CLAIM_BACKUPS_DIRECTORY } from "../contract/claimBackups";
 import { ownProjectCommand } from "../contract/commands";
 import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
 import { normalizeBucketAddress, withCopyFingerprint } from "./cluster/bucket";
 import { findCopyConflict } from "./copies/neighbours";
 import { beyondCount, copyConflict } from "./copies/rules";
-import { withClusterBackups } from "./gitops/backups";
 import { hasCopiesKey, loadSiteWithWarnings, locateSiteIssues } from "./load";
 import type { LoadedSite } from "./load";
 import type { SiteModel } from "./model";
@@ -59,7 +56,7 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   const { project, copy } = site;
   const file = shownPath(site.file);
   requireOneSiteFile(site);
-  const loaded = withBackupPaths(loadSiteWithWarnings(file, site), site);
+  const loaded = loadSiteWithWarnings(file, site);
   if (loaded.model.copies === undefined && !isStrict) return loaded;
   const all = project === undefined ? [] : [...siteFilesByStack(project)];
   const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
@@ -95,23 +92,6 @@ export function claimBackupPath({
 }: StackSite): string {
   const name = parseDocument(tryReadFile(findProjectFile(project) ?? "") ?? "").get("name");
   return typeof name === "string" ? `${name}.${stack}` : stack;
-}
-
-/**
- * Gives a tree that still has K8up the setting for their address. The site file cannot change
- * it, so a stack with a copy of prod's file still has its own backups.
- */
-function withBackupPaths(loaded: LoadedSite, site: StackSite): LoadedSite {
-  const tree = loaded.model.gitOps?.tree;
-  if (!tree || !existsSync(join(tree.directory, CLAIM_BACKUPS_DIRECTORY))) return loaded;
-  const withPath = (model: SiteModel): SiteModel => {
-    const { gitOps, copy } = model;
-    if (gitOps === undefined) return model;
-    const path = claimBackupPath(copy ? { ...site, stack: copyStackName(copy) } : site);
-    const settings = { ...gitOps.settings, [BACKUP_PATH_SETTING]: path };
-    return withClusterBackups({ ...model, gitOps: { ...gitOps, settings } });
-  };
-  return { ...loaded, model: withPath(loaded.model), copies: loaded.copies.map(withPath) };
 }
 
 /** Throws a SiteError if the stack has a site in two forms. An edit of one would have no effect. */

@@ -5,7 +5,6 @@
  */
 import { readFileSync } from "node:fs";
 import { sha256 } from "../../base/hash";
-import { CLUSTER_BACKUP_SETTING, STOPPED_MEMBERS_SETTING } from "../../contract/claimBackups";
 import { errorText } from "../../contract/errors";
 import * as pulumi from "../sdk/pulumi";
 import { emptyOutputsAfter } from "../sdk/registration";
@@ -104,16 +103,13 @@ export class FluxComponent extends pulumi.ComponentResource {
     // The push comes after the controllers, which refuse a cluster where an earlier Flux could
     // delete objects after a push.
     const seed = push(controllers);
-    // A stopped cluster takes no change, so its list of stopped members waits for the start.
-    const ofSettings = args.isStopped === true &&
-      CLUSTER_BACKUP_SETTING in settings && { ignoreChanges: [`data.${STOPPED_MEMBERS_SETTING}`] };
     const object = (name: string, what: KubeObjectArgs, dependsOn: ObjectOptions["dependsOn"]) =>
       objects.add(
         name,
         // `flux bootstrap`, people or a tree may have created this object earlier. No tree contains
         // it now.
         { ...what, isForced: true },
-        { parent: this, dependsOn, ...(name === SETTINGS_MAP.metadata.name && ofSettings) },
+        { parent: this, dependsOn },
       );
     const { user: username, password } = source;
     // The component Gitea makes its own Secret, with the same entries.

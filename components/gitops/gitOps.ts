@@ -20,7 +20,6 @@ import type { AddOnSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
 import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
-import { copySettingsToApply } from "./copyBackups";
 import { FluxComponent } from "./flux";
 import type { FluxForecaster, RenamesInput } from "./forecast";
 import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
@@ -76,8 +75,6 @@ export interface GitOpsArgs {
   };
   /** The site stops the API. Default: false. */
   isStopped?: boolean;
-  /** The stack is a temporary cluster. Default: false. */
-  isCopy?: boolean;
   /** The K0sCluster. */
   resource: pulumi.Resource & Record<"caFingerprint" | "kubeconfig", pulumi.Output<string>>;
   /** The members, the reboots and the retention of volumes. All except Cilium wait for them. */
@@ -299,9 +296,7 @@ export class GitOpsComponent extends pulumi.ComponentResource {
         digest: this.#args.manifestsDigest,
         bootstrap,
         caFingerprint: resource.caFingerprint,
-        settings: this.#args.isCopy
-          ? copySettingsToApply(settings, resource.caFingerprint)
-          : settings,
+        settings,
         secrets: secrets.clusterSecrets,
         areSecretsEmpty: this.#args.areSecretsEmpty,
         ageKey: secrets.ageKey,

@@ -9,8 +9,10 @@
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
 import { z } from "zod";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
 import { pulumiCommand } from "../../contract/commands";
 import * as pulumi from "../sdk/pulumi";
+import { findK8upFiles } from "../../site/gitops/backups";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
@@ -25,7 +27,6 @@ import {
   readFluxSubmodules,
 } from "./checks";
 import type { SiteMachines } from "./checks";
-import { copySettingsToRead } from "./copyBackups";
 import { exampleAgeKeyWarnings } from "./exampleKey";
 import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
 import { listWebServices, serviceCurlCommands } from "./web";
@@ -44,12 +45,13 @@ export async function readSiteGitOps(
   site: SiteMachines,
   siteFile?: string,
 ): Promise<SiteGitOps> {
+  // A run would take away the setting with the address of K8up's backups.
+  if (findK8upFiles(gitOps)) throw new pulumi.RunError(`${BUCKET_IN_TREE}\n${MOVE_BUCKET_REMEDY}`);
   const disks = mapDisksByNode(site.vms, site.hypervisors);
   const secrets = configured();
   if (needsGiteaPassword(gitOps)) await requirePassword(secrets);
   const plain = await plainOf(secrets);
-  const settings = site.copy ? await copySettingsToRead(gitOps.settings) : gitOps.settings;
-  const read = await readGitOpsInProgram({ ...gitOps, settings, siteFile, site }, disks, plain);
+  const read = await readGitOpsInProgram({ ...gitOps, siteFile, site }, disks, plain);
   const { bootstrap } = read;
   for (const text of gitOps.tree ? exampleAgeKeyWarnings(gitOps.tree.directory) : []) {
     void pulumi.log.warn(text);

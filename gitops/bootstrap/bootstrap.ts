@@ -4,11 +4,6 @@
  */
 import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
-import {
-  BACKUP_PATH_SETTING,
-  CLUSTER_BACKUP_SETTING,
-  STOPPED_MEMBERS_SETTING,
-} from "../../contract/claimBackups";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
@@ -60,14 +55,7 @@ interface StackSecrets {
 }
 
 /** Settings that the site has without `gitops.settings`. */
-export const DEFAULT_SETTINGS = [
-  "CLUSTER_NAME",
-  "API_HOST",
-  "API_PORT",
-  BACKUP_PATH_SETTING,
-  CLUSTER_BACKUP_SETTING,
-  STOPPED_MEMBERS_SETTING,
-];
+export const DEFAULT_SETTINGS = ["CLUSTER_NAME", "API_HOST", "API_PORT"];
 
 /** The settings that the user has written, and can move. Those of a range are derived. */
 export function userSettingNames({ settings }: Pick<GitOpsModel, "settings">): string[] {
@@ -238,21 +226,6 @@ function objectFaults(
     return [{ object, path: [], what, remedy: "keep one of the two in gitops.flux.bootstrap" }];
   }
   if (!isSame(object, kubeKey(SETTINGS_MAP))) return [];
-  const ofStack = gitOps.settings[BACKUP_PATH_SETTING];
-  if (ofStack !== undefined && gitOps.site?.copies !== undefined) {
-    const what =
-      `up cannot set ${BACKUP_PATH_SETTING}, so the holders of a temporary cluster ` +
-      `would share backups`;
-    const remedy =
-      "move its data to gitops.settings, and remove it from the bootstrap and the tree";
-    return [{ object, path: [], what, remedy }];
-  }
-  const stated = textAt(object.object, "data", BACKUP_PATH_SETTING);
-  if (ofStack !== undefined && stated !== ofStack) {
-    const what = "this stack would write into the backups of another one";
-    const remedy = `give each stack its own ConfigMap, this one with the value ${ofStack}`;
-    return [{ object, path: ["data", BACKUP_PATH_SETTING], what, remedy }];
-  }
   const own = userSettingNames(gitOps);
   if (own.length === 0) return [];
   const what = "it takes the place of gitops.settings";

@@ -17,7 +17,7 @@ import {
 } from "../backups/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../backups/cluster/search";
 import { stackSecrets } from "../pulumi/config";
-import { hasBucketOnlyInTree } from "../../site/gitops/backups";
+import { findK8upFiles } from "../../site/gitops/backups";
 import { evaluateFlake } from "../stack/site";
 import type { SiteAccess } from "../stack/siteHosts";
 import type { StackState } from "../stack/state";
@@ -85,7 +85,7 @@ export async function planRecovery(
   options: RecoveryOptions & { scratch: string },
 ): Promise<RecoveryPlan | undefined> {
   const { model, flags, signal } = site;
-  if (hasBucketOnlyInTree(model)) refuseRecovery(BUCKET_IN_TREE, MOVE_BUCKET_REMEDY);
+  if (findK8upFiles(model.gitOps)) refuseRecovery(BUCKET_IN_TREE, MOVE_BUCKET_REMEDY);
   const damage = await observeDamage(context, site, state, options);
   const { survey, losses, record, live } = damage;
   refuseUnfitRequest(model, damage, options);

@@ -13,7 +13,7 @@ import {
   toResticCredentials,
 } from "../../contract/backups";
 import { ownCommand } from "../../contract/commands";
-import { hasBucketOnlyInTree } from "../../site/gitops/backups";
+import { findK8upFiles } from "../../site/gitops/backups";
 import type { SiteModel } from "../../site/model";
 import { stackRepository } from "../../site/stack";
 import { stackSecrets } from "../pulumi/config";
@@ -115,9 +115,10 @@ export async function readBucketAccess({
 }: Pick<BucketSite, "model" | "flags">): Promise<BucketAccess | undefined> {
   // A temporary cluster is made anew, and never recovered.
   if (model.copies !== undefined) return undefined;
-  if (hasBucketOnlyInTree(model))
-    throw new CliError(BUCKET_IN_TREE, EXIT.failed, MOVE_BUCKET_REMEDY);
   const bucket = model.cluster?.backup?.bucket;
+  if (bucket === undefined && findK8upFiles(model.gitOps)) {
+    throw new CliError(BUCKET_IN_TREE, EXIT.failed, MOVE_BUCKET_REMEDY);
+  }
   if (bucket === undefined) return undefined;
   const stated = await stackSecrets(flags);
   const secrets = {

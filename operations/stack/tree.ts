@@ -9,6 +9,7 @@ import {
   readFluxSubmodules,
 } from "../../components/gitops/checks";
 import { exampleAgeKeyWarnings } from "../../components/gitops/exampleKey";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
 import { loadGitOps } from "../../gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets, GitOpsInput } from "../../gitops/readGitOps";
 import { mapDisksByNode } from "../../gitops/releases/cephDisks";
@@ -17,6 +18,7 @@ import { findGitRoot } from "../../gitops/tree/artifact";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import type { FluxTree } from "../../gitops/tree/walk";
+import { findK8upFiles } from "../../site/gitops/backups";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { readStackConfig } from "../pulumi/config";
@@ -34,6 +36,7 @@ export async function checkGitTree(
   site: SiteModel,
   flags: StackFlags | undefined,
 ): Promise<void> {
+  if (findK8upFiles(gitOps)) throw new CliError(BUCKET_IN_TREE, EXIT.findings, MOVE_BUCKET_REMEDY);
   const { tree } = gitOps;
   const warn = (text: string): void => terminal.note(`warning: ${text}`);
   const isNeeded = tree !== undefined || needsGiteaPassword(gitOps);

@@ -52,6 +52,6 @@ export async function requireBucket({ objects }: ClaimWork): Promise<InstalledBa
 }
 
 export function noBucketError(): ProviderError {
-  const remedy = `To set the backups up, or to move them from K8up: ${ownCommand("backup setup")}`;
+  const remedy = `To set the backups up: ${ownCommand("backup setup")}`;
   return new ProviderError("input", "the site has no bucket for backups", remedy);
 }

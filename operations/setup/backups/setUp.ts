@@ -14,7 +14,6 @@ import type { StackFlags } from "../../terminal/target";
 import { withFleetingSteps } from "../../terminal/terminal";
 import type { Terminal } from "../../terminal/terminal";
 import { provideRepositories, tryBucket } from "./bucket";
-import { removeK8up } from "./k8up/removal";
 import { removeK8upFromTree } from "./k8up/tree";
 import { describeFilesToCommit, describeOwnersDuties } from "./report";
 import { planBackupSetUp, refuseTrivialPassphrase, storeBackupSetUp } from "./settings";
@@ -47,25 +46,22 @@ export async function backupSetUpCommand(
 
   await storeBackupSetUp(flags, stackSite.file, plan);
   terminal.print(`The backups go to ${plan.repository}`);
+  await removeK8upFromTree(terminal, stackSite, site);
   if (!deploys) {
-    if (site.copies !== undefined) await removeK8upFromTree(terminal, stackSite, site);
     terminal.print(describeFilesToCommit(stackSite.file, flags));
     if (site.copies === undefined) terminal.print(`To deploy them: ${ownCommand("backup setup")}`);
     return EXIT.done;
   }
 
   const before = await openSiteForBaseline(terminal, flags);
-  let planned: PlannedEffects | undefined;
-  // A second run of `up` only removes K8up, which is an app.
+  let planned: PlannedEffects = {};
   const asStep = (effects: PlannedEffects): void => {
-    planned = planned === undefined ? effects : { ...planned, mayRemoveApps: true };
+    planned = effects;
   };
   const settings = { makesBackups: true };
-  const up = (): Promise<ExitCode> => upCommand(terminal, { ...flags, yes, asStep, settings }, []);
   const steps: (() => Promise<ExitCode>)[] = [
-    up,
+    () => upCommand(terminal, { ...flags, yes, asStep, settings }, []),
     () => withFleetingSteps(terminal, (brief) => backUpAndCheck(brief, flags)),
-    () => removeK8up(terminal, flags, { stackSite, site, up }),
   ];
   for (const step of steps) {
     const code = await step().catch((error: unknown) => noteFailure(terminal, error));
@@ -79,7 +75,7 @@ export async function backupSetUpCommand(
     good: `The backups of ${flags.stack} are set up.`,
     done: `The first backups of ${flags.stack} are made`,
   };
-  return openSiteAndEnd(terminal, flags, { words, before, planned: planned ?? {} });
+  return openSiteAndEnd(terminal, flags, { words, before, planned });
 }
 
 function noteFailure(terminal: Terminal, error: unknown): ExitCode {

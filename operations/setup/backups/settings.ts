@@ -169,7 +169,6 @@ export async function makeAgeKey({ gitOps, copies }: SiteModel): Promise<string 
 function chooseRecipients({ cluster, copies }: SiteModel, ageKey = ""): BackupSiteKeys {
   // The cluster of a copy gets no backups.
   if (copies !== undefined) return {};
-  // The model of a site with K8up also has the recipients of its encrypted credentials.
   const present = cluster?.backup?.recipients ?? [];
   const recipients = [...new Set([...present, ...ageRecipientsOf(ageKey)])];
   if (recipients.length === 0) {

@@ -12,7 +12,7 @@ import {
   mayHaveUnseenBackups,
   owedClaimNames,
 } from "./claimRows";
-import { MAX_FINDING_NAMES, asNote, asWarning } from "./finding";
+import { MAX_FINDING_NAMES, asNote } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
@@ -31,14 +31,6 @@ export function findClaimBackupFaults({ apps }: ObservedStack): StackFinding[] {
       ? { ...one, released: undefined }
       : one;
   return explainCheckFaults(faults.filter((one) => !followsFromData(one)).map(withoutLostVolume));
-}
-
-export function findFormerBackups({ apps }: ObservedStack): StackFinding[] {
-  if (knownValue(apps?.hasK8up) !== true) return [];
-  const what =
-    "The cluster still has the K8up of an earlier release.\nIts backups are not judged here.";
-  const remedy = `To move the backups over: ${ownCommand("backup setup")}`;
-  return [asWarning("backup", "the setup of the backups", what, remedy)];
 }
 
 /** The PVCs that have neither a backup nor an exclusion, unless another finding says why. */

@@ -18,9 +18,9 @@ export const owedClaimNames = (apps: AppsStatus | undefined): string[] =>
 export const claimRowNames = (rows: readonly { claim: string }[]): string[] =>
   rows.map(({ claim }) => claim);
 
-/** Whether a read has failed that could have shown a backup. Those of K8up are never read. */
-export const mayHaveUnseenBackups = ({ backups, hasK8up, gaps }: AppsStatus): boolean =>
-  !backups.isRead || knownValue(hasK8up) !== false || gaps.length > 0;
+/** Whether a read has failed that could have shown a backup. */
+export const mayHaveUnseenBackups = ({ backups, gaps }: AppsStatus): boolean =>
+  !backups.isRead || gaps.length > 0;
 
 export const claimsSubcommand = (name: string, words: readonly string[]): string =>
   ownCommand(["pvc", name, ...words].join(" "));

@@ -4,7 +4,7 @@
  * Each finder judges one subject, and needs no other one to be readable. A finder leaves something
  * out only if another finding names its cause, and that one is then a fault.
  */
-import { findClaimBackupFaults, findFormerBackups, findUnsavedClaims } from "./claimBackups";
+import { findClaimBackupFaults, findUnsavedClaims } from "./claimBackups";
 import { findClaimDataFaults } from "./claimData";
 import { findWrongClock, siteTime } from "./clock";
 import { findClusterBackupFaults } from "./clusterBackups";
@@ -45,7 +45,6 @@ const FINDERS: readonly Finder[] = [
   findClaimDataFaults,
   findHostPathsInMemory,
   findClaimBackupFaults,
-  findFormerBackups,
   findUnsavedClaims,
   findUnsavedHostPaths,
   findClusterBackupFaults,

@@ -71,32 +71,6 @@ test("Gitea 1 may call the Receiver by its name, and Gitea 28 by its address", (
   });
 });
 
-test("a stated cluster-settings cannot lead a stack into the backups of another", async () => {
-  const objects = [SOURCE, ROOT, { ...SETTINGS, data: { CLAIM_BACKUP_PATH: "site.prod" } }];
-  await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.staging" }))).rejects.toThrow(
-    /backups of another one.* site\.staging/,
-  );
-  const unstated = read([SOURCE, ROOT, SETTINGS], siteOf({ CLAIM_BACKUP_PATH: "site.prod" }));
-  await expect(unstated).rejects.toThrow("backups of another one");
-  await expect(read(objects, siteOf({ CLAIM_BACKUP_PATH: "site.prod" }))).resolves.toBeDefined();
-});
-
-test("a copy with backups cannot have a stated cluster-settings", async () => {
-  const data = { CLAIM_BACKUP_PATH: "site.dev-1" };
-  const copies = { count: 1, addressStep: 10, addresses: {}, lifetimeSeconds: 60 };
-  const copyWith = (settings: object) => ({
-    ...siteOf(settings),
-    site: { copies },
-  });
-  await expect(read([SOURCE, ROOT, { ...SETTINGS, data }], copyWith(data))).rejects.toThrow(
-    /cluster-settings.*would share backups.*gitops\.settings/,
-  );
-  await expect(
-    read([SOURCE, ROOT], copyWith({ ...data, ...SETTINGS.data })),
-  ).resolves.toBeDefined();
-  await expect(read([SOURCE, ROOT, SETTINGS], copyWith({}))).resolves.toBeDefined();
-});
-
 test("templates of kluctl in the path and the URL are filled from the site", async () => {
   const url = "http://gitea-http.git.svc.cluster.local/a/{{ args.name }}.git";
   const path = "./{{ args.path }}";

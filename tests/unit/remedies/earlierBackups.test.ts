@@ -78,6 +78,6 @@ describe("the bucket", () => {
   });
 
   test("that only the tree names is refused", async () => {
-    await expect(check("exit 10", "")).rejects.toThrow(/only the GitOps tree names the bucket/);
+    await expect(check("exit 10", "")).rejects.toThrow(/still has K8up/);
   });
 });

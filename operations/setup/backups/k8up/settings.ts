@@ -5,7 +5,6 @@ import { tryReadFile } from "../../../../base/files";
 import { shownPath } from "../../../../base/project";
 import { CA_ENTRY } from "../../../../contract/backups";
 import type { BucketSecrets } from "../../../../contract/backups";
-import { BACKUP_PATH_SETTING } from "../../../../contract/claimBackups";
 import { errorText } from "../../../../contract/errors";
 import { PROGRAMS } from "../../../../gitops/tree/commands";
 import { dig, listAt, mapAt, textAt } from "../../../../gitops/tree/json";
@@ -13,6 +12,7 @@ import type { JsonMap } from "../../../../gitops/tree/json";
 import { dataTexts, kubeKey } from "../../../../gitops/tree/objects";
 import { FLUX_NAMESPACE } from "../../../../gitops/tree/pulumiObjects";
 import { decrypt } from "../../../../gitops/tree/sops";
+import { findK8upFiles } from "../../../../site/gitops/backups";
 import type { BackupFilePaths } from "../../../../site/gitops/backups";
 import type { BackupSiteKeys, SiteModel } from "../../../../site/model";
 import { claimBackupPath } from "../../../../site/stack";
@@ -21,7 +21,7 @@ import { readTreeOffline } from "../../../stack/tree";
 import { failUsage } from "../../../terminal/errors";
 import type { StackFlags } from "../../../terminal/target";
 import { toSiteSchedule } from "./schedule";
-import { findK8upFiles, findKustomizeFile, readObjects } from "./tree";
+import { findKustomizeFile, readObjects } from "./tree";
 
 /** Undefined if the site's tree has no K8up of ours. Throws what a site cannot express. */
 export async function readK8upSettings(
@@ -30,7 +30,7 @@ export async function readK8upSettings(
   site: SiteModel,
   ageKey: string | undefined,
 ): Promise<{ keys: BackupSiteKeys; secrets: BucketSecrets } | undefined> {
-  const paths = findK8upFiles(site);
+  const paths = findK8upFiles(site.gitOps);
   if (paths === undefined) return undefined;
   refusePatches(paths);
   const [schedule = {}, second] = readObjects(paths.schedule).filter(isKind("Schedule"));
@@ -93,7 +93,7 @@ function readBucket(file: string, schedule: JsonMap): string {
   const s3 = `s3:${textAt(backend, "s3", "endpoint")}/${textAt(backend, "s3", "bucket")}`;
   const rest = textAt(backend, "local", "mountPath") || `rest:${textAt(backend, "rest", "url")}`;
   const address = ("s3" in backend ? s3 : rest).replace(/\/+$/, "");
-  const end = `/\${${BACKUP_PATH_SETTING}}`;
+  const end = "/${CLAIM_BACKUP_PATH}";
   const hasOwn = dig(schedule, "spec", "backup", "backend") !== undefined;
   if (/^(s3|rest):http[^$]*$/.test(address.replace(end, "")) && address.endsWith(end) && !hasOwn) {
     return address.replace(end, "");
@@ -214,7 +214,9 @@ async function listNamespacesLeftOut(
   const operator = listed.find(isNamed("k8up"));
   const scope = textAt(operator, "metadata", "annotations", "pulumi-microvm/namespaces");
   if (["", "all"].includes(scope) || site.gitOps === undefined) return [];
-  const { read, seeds } = await readTreeOffline(site.gitOps, site, flags);
+  // K8up's files use this variable. Its value does not matter here.
+  const settings = { ...site.gitOps.settings, CLAIM_BACKUP_PATH: "stack" };
+  const { read, seeds } = await readTreeOffline({ ...site.gitOps, settings }, site, flags);
   const withData = new Set<string>();
   for (const one of read.objects.filter(({ kind }) => MAKERS_OF_DATA.includes(kind))) {
     const object = one.isEncrypted ? {} : (await one.read()).object;

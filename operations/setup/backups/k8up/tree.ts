@@ -1,5 +1,5 @@
 /**
- * The files of K8up that releases up to 8f1316b0 wrote into a GitOps tree.
+ * The files of K8up that releases up to 0.17.0 wrote into a GitOps tree.
  *
  *     clusters/prod/claim-backups.yaml   a Kustomization for K8up, and one for each namespace
  *     claim-backups/prod/operator/       K8up itself
@@ -13,12 +13,13 @@ import { tryReadFile } from "../../../../base/files";
 import { gitOutput } from "../../../../base/git";
 import { shownPath } from "../../../../base/project";
 import { siteFilesByStack } from "../../../../base/stackFiles";
+import { ownProjectCommand } from "../../../../contract/commands";
 import { errorText, unlessThrown } from "../../../../contract/errors";
 import { list } from "../../../../contract/plural";
 import { parseGoYamlDocuments } from "../../../../gitops/tree/goYaml";
 import { isJsonMap } from "../../../../gitops/tree/json";
 import type { JsonMap } from "../../../../gitops/tree/json";
-import { backupFilePaths } from "../../../../site/gitops/backups";
+import { findK8upFiles } from "../../../../site/gitops/backups";
 import type { BackupFilePaths } from "../../../../site/gitops/backups";
 import type { SiteModel } from "../../../../site/model";
 import { loadStackSite } from "../../../../site/stack";
@@ -27,12 +28,11 @@ import { CliError, EXIT, failUsage } from "../../../terminal/errors";
 import type { Terminal } from "../../../terminal/terminal";
 
 const SUBJECT = "Remove K8up: the workers make the backups now";
-
-/** Undefined if the site's tree has no K8up of ours. */
-export function findK8upFiles({ gitOps }: SiteModel): BackupFilePaths | undefined {
-  const paths = gitOps?.tree && backupFilePaths(gitOps.tree);
-  return paths && existsSync(paths.list) ? paths : undefined;
-}
+const LEFT_TO_OWNER = `warning: the next up removes K8up. Its backups stay in the bucket.
+  Your own Schedules, and a pod's k8up.io/backupcommand, then no longer run. If the PVC of such
+  a pod has k8up.io/backup: "false", remove that: a backup is now safe for a running database.
+  Afterwards, delete what Flux leaves: the jobs with the label k8upjob, which hold PVCs, and the
+  CRDs of k8up.io. If a Schedule stays, remove its finalizers.`;
 
 export const readObjects = (file: string): JsonMap[] =>
   parseGoYamlDocuments(tryReadFile(file) ?? "").filter(isJsonMap);
@@ -43,18 +43,21 @@ export const findKustomizeFile = (directory: string): string | undefined =>
     .map((name) => join(directory, name))
     .find((file) => existsSync(file));
 
-/** Commits their removal, and nothing else. Returns false if it commits nothing. */
+/** Commits their removal, and nothing else. */
 export async function removeK8upFromTree(
   terminal: Terminal,
   stackSite: StackSite,
   site: SiteModel,
-): Promise<boolean> {
-  const paths = findK8upFiles(site);
-  if (paths === undefined) return false;
-  const waiting = listOtherUsers(stackSite, site, paths);
+): Promise<void> {
+  const paths = findK8upFiles(site.gitOps);
+  if (paths === undefined) return;
+  const waiting = listOtherUsers(stackSite, paths);
   if (waiting.length > 0) {
-    terminal.note(`K8up stays in the tree until backup setup has run for ${list(waiting)}.`);
-    return false;
+    const commands = waiting.map((one) => ownProjectCommand(`backup setup --no-deploy -s ${one}`));
+    failUsage(
+      `K8up's files also have the settings of ${list(waiting)}`,
+      ["Move those too, and repeat the command:", ...commands].join("\n"),
+    );
   }
   const index = findKustomizeFile(dirname(paths.list));
   const own = [paths.list, ...[paths.operator, paths.schedule, paths.check].map(dirname)];
@@ -76,19 +79,17 @@ export async function removeK8upFromTree(
     throw new CliError(what, EXIT.failed, "Correct that.");
   }
   terminal.print(`Committed the removal of K8up from ${shownPath(dirname(paths.list))}`);
-  return true;
+  terminal.note(LEFT_TO_OWNER);
 }
 
-/** The other stacks that have these files, and may still need them. */
-function listOtherUsers(own: StackSite, { copies }: SiteModel, paths: BackupFilePaths): string[] {
+/** The other stacks that have these files, and no bucket yet. */
+function listOtherUsers(own: StackSite, paths: BackupFilePaths): string[] {
   const { project = "." } = own;
   return [...siteFilesByStack(project)].flatMap(([stack, file]) => {
     if (stack === own.stack || shownPath(file) === shownPath(own.file)) return [];
     const other = unlessThrown(() => loadStackSite({ file, stack, project }).model);
-    if (other === undefined || findK8upFiles(other)?.list !== paths.list) return [];
-    // A site with copies deploys nothing, so only the command of the other stack removes them.
-    const isLast = copies === undefined || other.copies !== undefined;
-    return isLast && other.cluster?.backup?.bucket ? [] : stack;
+    const hasFiles = findK8upFiles(other?.gitOps)?.list === paths.list;
+    return hasFiles && other?.cluster?.backup?.bucket === undefined ? stack : [];
   });
 }
 

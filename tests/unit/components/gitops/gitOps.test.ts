@@ -356,38 +356,6 @@ test.each([
   expect(marked.map(nameOf).sort()).toEqual(expected);
 });
 
-const COPY = { ...SITE, copy: { of: "dev", number: 1 } };
-
-test.each([
-  ["a lasting stack", SITE, { CLAIM_BACKUP_PATH: "site.a" }, { CLAIM_BACKUP_PATH: "site.a" }],
-  ["a copy", COPY, { CLAIM_BACKUP_PATH: "site.dev-1" }, { CLAIM_BACKUP_PATH: "site.dev-1.abcd" }],
-  ["a copy without backups", COPY, { REGION: "eu" }, { REGION: "eu" }],
-])(
-  "the backup path that %s gets in a cluster with the CA AB:CD",
-  async (_, site, settings, data) => {
-    const { names, find } = await registered(
-      undefined,
-      false,
-      () => ({ ...gitOps(), settings }),
-      site,
-    );
-    await until(() => names().includes("FluxHandOver flux"));
-    expect(inputsOf(find("ConfigMap cluster-settings"))["data"]).toEqual(data);
-  },
-);
-
-test("the stop of a cluster leaves its list of stopped members as it is", async () => {
-  const site = parseSite(
-    SITE_TEXT.replace("cluster: {", "cluster: { running: false,"),
-    "/site.yaml",
-  );
-  const read = () => ({ ...gitOps(), settings: { CLUSTER_BACKUP_SCHEDULE: "daily" } });
-  const { names, find } = await registered(undefined, false, read, site);
-  await until(() => names().includes("FluxHandOver flux"));
-  const ignored = find("ConfigMap cluster-settings")?.getIgnorechangesList();
-  expect(ignored).toEqual(["data.STOPPED_CLUSTER_MEMBERS"]);
-});
-
 test("the root Kustomization decrypts with the Secret that the bootstrap lists", async () => {
   const { names, find } = await registered(undefined, false, () => ({
     ...gitOps(),

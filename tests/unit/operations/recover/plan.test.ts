@@ -19,11 +19,3 @@ test("a silent host is a refusal whose remedy lets the recovery go on", async ()
     remedy: expect.stringMatching(/If hv1 comes back, .* start it\.[^]*forget: true/),
   });
 });
-
-test("a site whose bucket only its tree names is refused before a host is asked", async () => {
-  const site = { model: { cluster: {}, gitOps: { settings: { CLAIM_BACKUP_PATH: "site.prod" } } } };
-  await expect(planRecovery({}, site, undefined, { scratch: "" })).rejects.toMatchObject({
-    exitCode: 3,
-    remedy: expect.stringContaining("backup setup --no-deploy"),
-  });
-});

@@ -211,12 +211,6 @@ const HARMS: Record<string, Harm> = {
     needsNone: IN_API,
     add: ({ apps }) => apps?.diskReports?.push(reportOf("kw1", { lost: ["/srv/gone"] })),
   },
-  K8up: {
-    says: /still has the K8up/,
-    severity: "warning",
-    needsNone: IN_API,
-    add: ({ apps }) => set(apps, { hasK8up: asRead(true) }),
-  },
   "stray directory": {
     says: /kw1: \/var\/pvc-1, 2MiB, last write 2027-01-01 00:00/,
     severity: "warning",
@@ -504,7 +498,6 @@ test("uploads that stop are a fault before the next check, and a later one mends
 test.each<[string, object, RegExp]>([
   ["with a bucket", {}, /pvc restore shop\/data$/],
   ["without a bucket", { backups: asRead(undefined) }, /no backup of shop\/data\.\n.* recover$/],
-  ["with K8up", { backups: asRead(undefined), hasK8up: asRead(true) }, /pvc restore shop\/data$/],
 ])("lost data %s is one fault", (_, more, remedy) => {
   const stack = healthyStack();
   HARMS["data gone"]?.add(stack);

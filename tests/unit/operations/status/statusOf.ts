@@ -25,7 +25,6 @@ export const appsWith = (values: AppValues = {}): AppsStatus => ({
   backups: asRead(values.backups),
   dailyCheck: asRead(values.dailyCheck),
   excludedClaims: asRead(values.excludedClaims ?? []),
-  hasK8up: asRead(values.hasK8up ?? false),
   mendedMembers: asRead(values.mendedMembers ?? []),
   owed: asRead(values.owed ?? []),
   lostVolumes: asRead(values.lostVolumes ?? []),

@@ -1,9 +1,13 @@
 /** `backup setup` in the site of 8f1316b0. */
 import { appendFileSync, copyFileSync, existsSync } from "node:fs";
+import { readSiteGitOps } from "../../../../../components/gitops/siteGitOps";
 import { ageRecipientsOf } from "../../../../../gitops/decryption";
-import { claimsCheckCommand } from "../../../../../operations/backups/claims/command";
+import { planRecovery } from "../../../../../operations/recover/plan";
 import { toSiteSchedule } from "../../../../../operations/setup/backups/k8up/schedule";
+import { readBucketAccess } from "../../../../../operations/stack/bucket";
 import { withStackCluster } from "../../../../../operations/stack/cluster";
+import { checkGitTree } from "../../../../../operations/stack/tree";
+import { loadStackSite } from "../../../../../site/stack";
 import { place } from "../../../cli/standIns";
 import { AGE_KEY, SITE, TREE, backupKeys, edit, git, resticEnds, setUp } from "./recordedSite";
 import { useRecordedSite, world, writeProgram } from "./recordedSite";
@@ -31,21 +35,19 @@ const LIST = "clusters/lab/claim-backups.yaml";
 const NAMESPACE = "claim-backups/lab/namespace";
 const SCHEDULE = `${NAMESPACE}/schedule.yaml`;
 const CHECK = "claim-backups/lab/check/check.yaml";
-const CRDS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions";
 const CA = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n";
 const USUAL = { bucket: BUCKET, recipients: ageRecipientsOf(AGE_KEY) };
 
 const hasK8up = (): boolean => existsSync(place(`${TREE}/${LIST}`));
-const clusterHas = (path: string, ...items: object[]) => world.api.set(path, { items });
 
-test("the settings move to the site, and K8up goes after the first check", async () => {
+test("the settings move to the site, and K8up leaves the tree", async () => {
   edit(
     "clusters/lab/kustomization.yaml",
     /$/,
     "resources:\n  - apps.yaml\n  - ./claim-backups.yaml\n",
   );
   appendFileSync(place(`${TREE}/README.md`), "an edit");
-  await setUp("--yes");
+  expect((await setUp("--yes")).out).toContain("k8up.io/backupcommand");
   expect(backupKeys()).toEqual(USUAL);
   expect(world.secrets).toEqual({
     ageKey: AGE_KEY,
@@ -54,23 +56,25 @@ test("the settings move to the site, and K8up goes after the first check", async
     backupSecretKey: "old key",
     backupPingUrl: "https://monitor.example.org/1",
   });
-  expect(world.steps).toEqual(["up", "backups", "check", "up"]);
+  expect(world.steps).toEqual(["up", "backups", "check"]);
   expect(git("ls-files")).not.toContain("claim-backups");
   expect(git("show", "HEAD:clusters/lab/kustomization.yaml")).toBe("resources:\n  - apps.yaml\n");
   expect(git("status", "--porcelain")).toBe(" M README.md\n");
 });
 
-test("K8up stays until the check is good", async () => {
-  jest.mocked(claimsCheckCommand).mockResolvedValueOnce(5);
-  expect([(await setUp()).code, hasK8up()]).toEqual([5, true]);
-  await setUp();
-  expect([backupKeys(), hasK8up()]).toEqual([USUAL, false]);
+test("up, validate, recover and the reader of the bucket refuse the site with one remedy", async () => {
+  const { model } = loadStackSite({ file: place(SITE) });
+  const remedy = expect.stringContaining("backup setup --no-deploy");
+  await expect(readSiteGitOps(model.gitOps, model)).rejects.toMatchObject({ message: remedy });
+  await expect(checkGitTree({}, model.gitOps, model)).rejects.toMatchObject({ remedy });
+  await expect(readBucketAccess({ model })).rejects.toMatchObject({ remedy });
+  await expect(planRecovery({}, { model }, undefined, {})).rejects.toMatchObject({ remedy });
 });
 
-test("--no-deploy needs no cluster, and leaves K8up", async () => {
+test("that remedy needs no cluster", async () => {
   jest.mocked(withStackCluster).mockRejectedValue(new Error("no cluster"));
   expect((await setUp("--no-deploy")).code).toBe(0);
-  expect([backupKeys(), hasK8up(), world.steps]).toEqual([USUAL, true, []]);
+  expect([backupKeys(), hasK8up(), world.steps]).toEqual([USUAL, false, []]);
 });
 
 test("the owner's edits move too", async () => {
@@ -136,74 +140,12 @@ test("another address, and a missing repository, are not taken silently", async 
   expect(backupKeys()).toBeUndefined();
 });
 
-test("a pod whose dump ends is named, with its excluded PVC", async () => {
-  const metadata = { namespace: "shop", name: "db" };
-  const spec = { volumes: [{ name: "data", persistentVolumeClaim: { claimName: "db" } }] };
-  const command = { "k8up.io/backupcommand": "pg_dump" };
-  clusterHas("/api/v1/pods", { metadata: { ...metadata, annotations: command }, spec });
-  const annotations = { "k8up.io/backup": "false" };
-  clusterHas("/api/v1/persistentvolumeclaims", {
-    metadata: { ...metadata, annotations },
-    spec: {},
-  });
-  expect((await setUp()).out).toMatch(/pod shop\/db no longer runs.\n.*nothing backs up shop\/db/);
-});
-
-test("K8up stays for the owner's own Schedule", async () => {
-  clusterHas(CRDS, { metadata: { name: "schedules.k8up.io" } });
-  const of = (name: string, owner: string) => ({
-    metadata: { namespace: "shop", name, labels: { "kustomize.toolkit.fluxcd.io/name": owner } },
-  });
-  clusterHas("/apis/k8up.io/v1/schedules", of("ours", "backups-shop"), of("nightly", "apps"));
-  expect((await setUp()).out).toContain("your own objects: schedules shop/nightly\n");
-  expect(hasK8up()).toBe(true);
-});
-
-test("a repeated command deletes what is left of K8up, and nothing else", async () => {
-  await setUp();
-  const RBAC = "/apis/rbac.authorization.k8s.io/v1";
-  const one = (name: string, metadata: object = {}, more: object = {}) => ({
-    metadata: { name, namespace: "shop", ...metadata },
-    ...more,
-  });
-  const marked = { namespace: "", annotations: { "pulumi-microvm/replaced": "true" } };
-  const lists = {
-    [CRDS]: [one("schedules.k8up.io", marked), one("backups.k8up.io"), one("stays.example.org")],
-    "/apis/k8up.io/v1/schedules": [one("stuck", { finalizers: ["k8up.io/schedule"] })],
-    "/api/v1/pods": [one("job", { labels: { k8upjob: "true" } }), one("stays")],
-    "/api/v1/serviceaccounts": [one("pod-executor"), one("pod-executor", { namespace: "stays" })],
-    [`${RBAC}/rolebindings`]: [
-      one("its", {}, { roleRef: { name: "k8up-executor" } }),
-      one("stays"),
-    ],
-  };
-  for (const [path, items] of Object.entries(lists)) world.api.set(path, { items });
-  const deleted: string[] = [];
-  world.api.before = ({ method, path }) => {
-    for (const [list, items] of Object.entries(lists)) {
-      const index = items.findIndex(({ metadata }) =>
-        path.endsWith(`${metadata.namespace}/${list.split("/").at(-1)}/${metadata.name}`),
-      );
-      const metadata = items[index]?.metadata;
-      if (metadata === undefined || method !== ("finalizers" in metadata ? "PATCH" : "DELETE"))
-        continue;
-      deleted.push(metadata.name);
-      items.splice(index, 1);
-    }
-  };
-  await setUp();
-  expect(deleted).toEqual([]);
-
-  world.api.set(`${CRDS}/schedules.k8up.io`, one("schedules.k8up.io", marked));
-  expect((await setUp()).out).toContain("K8up is removed");
-  expect(deleted.join()).toBe("stuck,job,pod-executor,its,backups.k8up.io,schedules.k8up.io");
-  expect(JSON.stringify(Object.values(lists)).match(/stays/g)).toHaveLength(4);
-});
-
 test("K8up stays for another stack that has the same files", async () => {
   copyFileSync(place(SITE), place("stacks/second.yaml"));
-  expect((await setUp()).out).toContain("until backup setup has run for second");
-  expect(hasK8up()).toBe(true);
+  expect((await setUp()).out).toContain("backup setup --no-deploy -s second");
+  expect([hasK8up(), world.steps]).toEqual([true, []]);
+  copyFileSync(place(SITE), place("stacks/second.yaml"));
+  expect([(await setUp()).code, hasK8up()]).toEqual([0, false]);
 });
 
 test("an uncommitted edit, or a refused commit, leaves the tree as it is", async () => {
