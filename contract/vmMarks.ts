@@ -26,7 +26,7 @@ export const vmIdentitySchema = z.object({
   generation: z.int().min(0),
   /** All predecessors that were known when it was made. */
   replacedIds: z.array(z.string().regex(/^[0-9a-f]+$/)),
-  /** When it was made, in seconds since the epoch. No verdict on a VM depends on it. */
+  /** When it was made, in seconds since the epoch. No decision depends on it. */
   since: z.int().min(0),
   /** The owner has gone back to these disks. */
   isKept: z.literal(true).optional(),
@@ -116,17 +116,13 @@ export function formatVmMarks(marks: readonly VmMark[]): string {
 }
 
 /**
- * A mark without an identity stays on the host that has it, and on no other. There it tells when
- * that host's VM began, and elsewhere it would pass for that.
+ * A mark without an identity stays on the host that has it, and on no other. It tells that this
+ * host took part in that recovery.
  */
-export function formatVmMarksOfHost(
+export const formatVmMarksOfHost = (
   marks: readonly (VmMark & { host?: string })[],
   host: string,
-): string {
-  const earlier = marks.filter((mark) => mark.identity === undefined && mark.host === host);
-  const parts = [marks.filter(({ identity }) => identity !== undefined), earlier];
-  return parts.map(formatVmMarks).filter(Boolean).join(",");
-}
+): string => formatVmMarks(marks.filter((mark) => mark.identity ?? mark.host === host));
 
 function formatVmMark({ vm, at, identity, born }: VmMark): string {
   if (identity !== undefined) return `${vm}=${formatVmIdentity(identity)}`;

@@ -24,7 +24,7 @@ export interface FoundVm {
   /** Undefined if an earlier release has last written its records. */
   identity: VmIdentity | undefined;
   volumes: FoundVolume[];
-  /** Seconds since the epoch, by the clock of this machine. For texts and backups. */
+  /** Seconds since the epoch, by the clock of this machine. Only for texts. */
   lastWrite: number;
   isRunning: boolean;
   /** It runs, or starts with its host. */

@@ -57,8 +57,6 @@ export interface JudgedVm extends FoundVm {
   /** `assumed`: the plan says that it is only probable. `doubtful`: the owner must choose. */
   verdict: "own" | "assumed" | "doubtful" | "abandoned";
   reason: VmReason;
-  /** From when on the site has gone on without it, if that is recorded. For texts and backups. */
-  since?: number | undefined;
 }
 
 type Verdict = Pick<JudgedVm, "verdict" | "reason">;
@@ -76,42 +74,8 @@ export function judgeFoundVms(evidence: VmEvidence): JudgedVm[] {
       askOwner(vm, evidence) ??
       judgeReplaced(vm, successors) ??
       judgeUnreplaced(vm, rivals, evidence);
-    return { ...vm, ...verdict, since: findEndSeconds(vm, rivals, evidence) };
+    return { ...vm, ...verdict };
   });
-}
-
-/** The earliest recorded time at which another VM had its name, after this one got it. */
-function findEndSeconds(
-  vm: FoundVm,
-  rivals: readonly Rival[],
-  evidence: VmEvidence,
-): number | undefined {
-  const earlier = listMarksWithoutIdentity(vm, evidence);
-  const begin = vm.identity?.since ?? findBeginSeconds(vm, earlier, evidence);
-  const times = [...rivals.map(({ identity }) => identity.since), ...earlier.map(({ at }) => at)];
-  return times.filter((at) => at > begin).sort((a, b) => a - b)[0];
-}
-
-/**
- * When a VM of an earlier release got its name: at the last mark without an identity on its host.
- * Up to 0.18.0, the mark of a successor has erased such marks there, and those elsewhere do not
- * tell a beginning from an end. Then the latest is taken for the VM's end, and the one before for
- * its beginning. That can be wrong: see the remarks of `chooseClusterLine`.
- */
-function findBeginSeconds(
-  vm: FoundVm,
-  earlier: readonly KnownVmMark[],
-  { marks }: VmEvidence,
-): number {
-  const areErased =
-    !earlier.some(({ host }) => host === vm.host) &&
-    marks.some(
-      ({ vm: name, host, identity }) =>
-        name === vm.name && host === vm.host && identity && isSuccessorOf(identity, undefined),
-    );
-  const latest = Math.max(...earlier.map(({ at }) => at));
-  const beforeEnd = earlier.filter(({ host, at }) => (areErased ? at < latest : host === vm.host));
-  return Math.max(0, ...beforeEnd.map(({ at }) => at));
 }
 
 /** The identities of the other VMs of its name. Its own predecessors are no rivals. */
@@ -167,18 +131,12 @@ function judgeUnreplaced(vm: FoundVm, rivals: readonly Rival[], evidence: VmEvid
 function mayHaveSuccessor(vm: FoundVm, evidence: VmEvidence): boolean {
   const { found, recorded, hasLostHost } = evidence;
   if (found.some(({ name, host }) => name === vm.name && host !== vm.host)) return true;
-  // A recovery has marked each host that took part in it.
-  const marks = listMarksWithoutIdentity(vm, evidence);
+  // A recovery has marked each host that took part in it. Its time serves only as its ID.
+  const marks = evidence.marks.filter((mark) => mark.vm === vm.name && !mark.identity);
   const isOnHost = ({ at }: VmMark): boolean =>
     marks.some((mark) => mark.at === at && mark.host === vm.host);
   if (!marks.every(isOnHost)) return true;
   return !isVmInState(vm, evidence) && (hasLostHost || recorded?.[vm.name] !== undefined);
-}
-
-/** The marks of earlier releases. They say nothing about disks that have an identity. */
-function listMarksWithoutIdentity(vm: FoundVm, { marks }: VmEvidence): KnownVmMark[] {
-  if (vm.identity !== undefined) return [];
-  return marks.filter((mark) => mark.vm === vm.name && mark.identity === undefined);
 }
 
 /** Whether the state has these disks on this host, or at least their name on this machine. */

@@ -13,7 +13,7 @@ import { list } from "../../contract/plural";
 import { makeVmIdentity, toVmMark } from "../../contract/vmMarks";
 import type { VmIdentity } from "../../contract/vmMarks";
 import type { SurveyedMember } from "../../provider/commands/recover";
-import type { AbandonedController, ClusterBackupName } from "../backups/cluster/lines";
+import type { ClusterBackupName, KnownControllers } from "../backups/cluster/lines";
 import { refuseRecovery } from "../terminal/errors";
 import type { SurveyedHost } from "./cluster/survey";
 import { lostImageRemedy } from "../../observation/namesakes/reasons";
@@ -152,12 +152,23 @@ export function listOutdatedInState(survey: SiteSurvey): string[] {
   return [...misplaced, ...inPlace].map(({ name }) => name);
 }
 
-export const listAbandonedControllers = ({ judged, members }: SiteSurvey): AbandonedController[] =>
-  judged.filter(
-    (one) =>
-      one.verdict === "abandoned" &&
-      members.some(({ name, role }) => name === one.name && isController(role)),
-  );
+/** It takes no marks: a recovery copies those of a rehearsal from the bucket to the hosts. */
+export function listKnownControllers(survey: SiteSurvey): KnownControllers {
+  const { judged, members, recorded } = survey;
+  const names = members.filter(({ role }) => isController(role)).map(({ name }) => name);
+  const inState = names.map((name) => ({ name, identity: recorded?.identities[name]?.identity }));
+  const onDisks = listPlacedVms(survey).filter(({ verdict }) => verdict !== "abandoned");
+  return {
+    own: [...inState, ...onDisks].flatMap(({ name, identity }) =>
+      identity && names.includes(name) ? { name, identity } : [],
+    ),
+    abandonedOn: judged
+      .filter(({ name, verdict }) => verdict === "abandoned" && names.includes(name))
+      .map(({ host }) => host),
+  };
+}
+
+export const listAbandonedControllers = listKnownControllers;
 
 /**
  * What a recovery writes before its first change: all known marks, the identities that the new VMs

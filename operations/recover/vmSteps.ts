@@ -19,7 +19,6 @@ import {
   writeVmIdentity,
 } from "../../provider/commands/recover";
 import type { Context } from "../../provider/lifecycle/resource";
-import { findAbandonedPeriod } from "../backups/cluster/lines";
 import { withClusterApi } from "../stack/releasedVolumes";
 import { withSiteHosts } from "../stack/siteHosts";
 import {
@@ -47,7 +46,7 @@ export function setAbandonedVmsAside(recovery: Recovery): Promise<void> {
   const { survey, backup } = recovery.plan;
   return withSiteHosts(recovery, async (context) => {
     for (const vm of listAbandonedInTheWay(survey)) {
-      await setAbandonedVmAside(context, { ...vm, ...findAbandonedPeriod(vm, backup?.name) });
+      await setAbandonedVmAside(context, vm, backup?.name);
       recovery.terminal.print(`The disks of the old ${vm.name} are set aside on ${vm.host}.`);
     }
   });

@@ -108,13 +108,11 @@ export function describeJudgedVms(
   const kept = placed.filter(({ verdict, reason }) => verdict === "own" && reason === "owner");
   const lines: string[] = [];
   if (abandoned.length > 0) {
-    const times = abandoned.flatMap((one) => one.since ?? []);
-    const since = times.length > 0 ? formatSeconds(Math.min(...times)) : "it left them";
     lines.push(
       `The site has abandoned the old ${describePlaces(abandoned)}: ${describeReasons(abandoned)}.`,
       "Their disks are set aside, and stay until you purge them. They lack what the site has " +
-        `written since ${since}, but may have the only copy of earlier writes that no backup ` +
-        `has: ${DOCS}/recovery.md#a-host-that-came-back`,
+        "written since it left them, but may have the only copy of earlier writes that no " +
+        `backup has: ${DOCS}/recovery.md#a-host-that-came-back`,
       ...offerToKeep(abandoned, choices),
     );
   }

@@ -72,18 +72,14 @@ export function surveyMembers(
 }
 
 /**
- * Uninstalls a stopped VM, and gives its images other names, and also the backups that it has made
- * between `since` and `until`. Those are seconds since the epoch.
+ * Uninstalls a stopped VM, and gives its images other names. For a controller, it also renames the
+ * backups on its host, except the `chosen` one.
  */
-export function setAbandonedVmAside(
-  context: Context,
-  vm: VmOnHost & { since: number; until: number },
-): Promise<void> {
+export function setAbandonedVmAside(context: Context, vm: VmOnHost, chosen = ""): Promise<void> {
   const { cluster } = context.pool.config;
   return operateOnVm(context, vm, "microvm-abandon", {
     cluster: cluster && isController(cluster.members[vm.name]?.role) ? cluster.name : "",
-    since: backupNameAt(vm.since),
-    until: backupNameAt(vm.until),
+    chosen,
   });
 }
 
@@ -117,9 +113,6 @@ async function operateOnVm(
   const operation = { script, machineId, parameters, seconds: ABANDON_SECONDS };
   await retryWhileLate(context, () => client.operate(context, operation));
 }
-
-const backupNameAt = (seconds: number): string =>
-  `${new Date(seconds * 1000).toISOString().replace(/[-:]|\.\d+/g, "")}.tar.gz.age`;
 
 /** Those of the addresses that answer in the networks of a host. */
 export async function findAnsweringAddresses(

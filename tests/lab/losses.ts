@@ -85,17 +85,28 @@ export const loseState = () =>
 
 export const RECOVER = ["recover", "--confirm", STACK_NAME];
 
+/** Without a state, `recover` asks which of several clusters is the site's. Takes the last one. */
+export async function chooseLastCluster() {
+  const { code, text } = await program(...RECOVER);
+  const [, backup] = /several\s+clusters[^]*?--backup\s+(\S+)/.exec(text) ?? [];
+  expect({ code, text, backup }).toMatchObject({ code: 3, backup: expect.any(String) });
+  return ["--backup", backup];
+}
+
 /**
  * Runs the command, and follows its screen: `edit` gets the text, and makes the edit that it asks
  * for. The screen must name `recover`, which must then succeed at once, with an empty preview. So
- * no message comes twice. Returns the stdout of `recover`.
+ * no message comes twice. `edit` can return further options. Returns the stdout of `recover`.
  */
-export async function followScreen(first: string[], edit?: (screen: string) => Promise<void>) {
+export async function followScreen(
+  first: string[],
+  edit?: (screen: string) => Promise<string[]> | Promise<void>,
+) {
   const screen = await program(...first);
   expect(screen.code).not.toBe(0);
   expect(screen.text).toMatch(/pulumi-microvm .*recover/);
-  await edit?.(screen.text);
-  const stdout = await resultOf(...RECOVER);
+  const options = (await edit?.(screen.text)) ?? [];
+  const stdout = await resultOf(...RECOVER, ...options);
   await expectNoChanges();
   return stdout;
 }

@@ -21,9 +21,8 @@ import { IMAGE } from "./remedies/site";
 
 const prefix = "urn:pulumi:lab::model::";
 const SINCE = Date.UTC(2027, 0, 10) / 1000;
-const UNTIL = Date.UTC(2027, 0, 12) / 1000;
 const BACKUPS = ["state/backups/lab", "microvms/kc1/etc/pulumi-microvm/backups"];
-const [EARLIER, OWN, COPY] = ["09", "11", "13"].map((day) => `202701${day}T000000Z.tar.gz.age`);
+const [EARLIER, CHOSEN, LATER] = ["09", "11", "13"].map((day) => `202701${day}T000000Z.tar.gz.age`);
 
 useMovedVm();
 
@@ -42,9 +41,7 @@ function asCommand<T>(work: (context: Context) => Promise<T>): Promise<T> {
 const readHv1 = () => asCommand((context) => context.pool.get("hv1").read(context));
 const findVms = async () => listFoundVms("hv1", await readHv1(), { urn: prefix, running: ["kc1"] });
 const setAside = () =>
-  asCommand((context) =>
-    setAbandonedVmAside(context, { name: "kc1", host: "hv1", since: SINCE, until: UNTIL }),
-  );
+  asCommand((context) => setAbandonedVmAside(context, { name: "kc1", host: "hv1" }, CHOSEN));
 const hasOldData = (image: string) => fs.readFileSync(image, "latin1").includes("precious");
 
 async function expectOnlySetAside() {
@@ -52,7 +49,11 @@ async function expectOnlySetAside() {
   const [old, ...more] = listOutdatedImages(await readHv1());
   expect([old.isAbandoned, hasOldData(hv1.moved(old.path)), more]).toEqual([true, true, []]);
   for (const directory of BACKUPS) {
-    expect(fs.readdirSync(hv1.path(directory))).toEqual([EARLIER, `${OWN}.abandoned`, COPY]);
+    expect(fs.readdirSync(hv1.path(directory))).toEqual([
+      `${EARLIER}.abandoned`,
+      CHOSEN,
+      `${LATER}.abandoned`,
+    ]);
   }
 }
 
@@ -60,7 +61,7 @@ async function stopWithBackups() {
   await stack.up(siteWith("hv1", undefined, false));
   for (const directory of BACKUPS) {
     fs.mkdirSync(hv1.path(directory), { recursive: true });
-    for (const name of [EARLIER, OWN, COPY]) hv1.write(`${directory}/${name}`, name);
+    for (const name of [EARLIER, CHOSEN, LATER]) hv1.write(`${directory}/${name}`, name);
   }
 }
 
@@ -100,7 +101,7 @@ test(`a step that is killed is finished by the next run ${GUARD}`, async () => {
 
 test("the hosts keep the marks until the stack leaves them", async () => {
   const identity = makeVmIdentity([await identityOnHv1()], drawVmId());
-  const withoutIdentity = { vm: "kc1", at: SINCE, host: "hv1" };
+  const withoutIdentity = { vm: "kw1", at: SINCE, host: "hv1" };
   await asCommand((context) => writeVmMarks(context, [toVmMark("kc1", identity), withoutIdentity]));
   expect(await asCommand(readVmMarks)).toMatchObject([
     { identity, host: "hv1" },

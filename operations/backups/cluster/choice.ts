@@ -19,7 +19,7 @@ import type { StackFlags } from "../../terminal/target";
 import type { Terminal } from "../../terminal/terminal";
 import { verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
-import { separateClusterLines } from "./lines";
+import { describeClusterLine, listClusterLines } from "./lines";
 import { findBackupIdentities, listBackupsInBucket, verifyWithAnyKey } from "./search";
 import type { ClusterBackupSource } from "./search";
 
@@ -117,20 +117,16 @@ function refuseNewerInBucket(
   const onHost = onHosts.at(-1)?.name;
   if (newest === undefined || newest <= (onHost ?? "")) return;
   const take = (name: string): string => ownCommand(`${command} ${name}`);
-  const { own } = separateClusterLines([...stored, ...onHosts].sort(compareByName));
-  const newestOwn = own.at(-1)?.name ?? newest;
-  if (newestOwn !== newest) {
-    throw new CliError(
-      `the newest backup in the bucket, ${newest}, is of a cluster that a restore has replaced`,
-      EXIT.failed,
-      `For the restored cluster: ${take(newestOwn)}\n  For the replaced one: ${take(newest)}`,
-    );
-  }
+  const lines = listClusterLines(stored.toReversed());
+  const offers = lines.map((line) => {
+    const lead = lines.length > 1 ? `For ${describeClusterLine(line)}` : "To take it";
+    return `${lead}: ${take(line.names[0] ?? "")}`;
+  });
   const other = onHost === undefined ? "" : `\n  For the newest on a host: ${take(onHost)}`;
   throw new CliError(
     `only the bucket has the newest backup, ${newest}`,
     EXIT.failed,
-    `To take it: ${take(newest)}${other}`,
+    offers.join("\n  ") + other,
   );
 }
 

@@ -19,7 +19,7 @@ import { xdgConfigHome } from "../../terminal/passphrase";
 import { BackupKeyError, verifyBackup } from "./archive";
 import type { Sealed, VerifiedBackup } from "./archive";
 import { chooseClusterLine } from "./lines";
-import type { AbandonedController, ClusterBackupName } from "./lines";
+import type { ClusterBackupName, KnownControllers } from "./lines";
 
 const ADD_KEY_REMEDY = "Add the key of a recipient: --identity KEYFILE";
 
@@ -101,7 +101,8 @@ export async function listClusterBackupsToTry(
   context: Context,
   search: BackupSearch,
   given: string | undefined,
-  abandoned: readonly AbandonedController[],
+  controllers: KnownControllers,
+  wanted?: WantedCluster,
 ): Promise<ClusterBackupSource[]> {
   const isFile = given !== undefined && existsSync(given);
   const all = isFile ? [] : await findClusterBackups(context, search);
@@ -110,9 +111,43 @@ export async function listClusterBackupsToTry(
     const fetch = (copy: string): Promise<void> => copyFile(given, copy);
     return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
   }
-  const { own, remarks } = chooseClusterLine(all, abandoned);
+  const possible = wanted ? await withoutOtherCas(all, wanted, search) : all;
+  const { own, remarks } = chooseClusterLine(possible, controllers);
   search.remarks.push(...remarks);
   return own;
+}
+
+const remarkOnOtherCa = (caFingerprint: string): string =>
+  `Passed over: the backups of the cluster with the CA ${caFingerprint}`;
+
+/**
+ * Leaves out the clusters with another CA, such as a destroyed one, if one remains. A restore keeps
+ * the UID and the CA, so one backup tells for all of its UID. One that does not open stays.
+ */
+async function withoutOtherCas(
+  all: readonly ClusterBackupSource[],
+  wanted: WantedCluster,
+  search: BackupSearch,
+): Promise<readonly ClusterBackupSource[]> {
+  const uidOf = ({ identity }: ClusterBackupSource): string | undefined => identity?.split(".")[0];
+  const uids = new Set(all.flatMap((one) => uidOf(one) ?? []));
+  if (wanted.caFingerprint === undefined || uids.size < 2) return all;
+  const file = join(search.scratch, "cluster.tar.gz.age");
+  const others = new Set<string>();
+  for (const uid of uids) {
+    const ofUid = all.filter((one) => uidOf(one) === uid);
+    try {
+      await ofUid[0]?.fetch(file);
+      const { caFingerprint } = (await verifyWithAnyKey(file, wanted.identities)).verified;
+      if (caFingerprint === wanted.caFingerprint) continue;
+      search.remarks.push(remarkOnOtherCa(caFingerprint));
+      for (const { name } of ofUid) others.add(name);
+    } catch {
+      search.signal.throwIfAborted();
+    }
+  }
+  const rest = all.filter(({ name }) => !others.has(name));
+  return rest.length > 0 ? rest : all;
 }
 
 /** The files with the keys to try: the stack's, the manual's, and those of SSH. */
@@ -158,7 +193,7 @@ export async function openNewestClusterBackup(
       const { cluster, caFingerprint } = verified;
       const isWanted = caFingerprint === (wanted.caFingerprint ?? caFingerprint);
       if (cluster === wanted.name && isWanted) return { sealed, verified, name, place };
-      search.remarks.push(`Passed over: the backups of the cluster with the CA ${caFingerprint}`);
+      search.remarks.push(remarkOnOtherCa(caFingerprint));
     } catch (error) {
       const what = errorText(error).replaceAll(file, title);
       const isDamaged = error instanceof CliError && error.exitCode === EXIT.findings;

@@ -2,7 +2,7 @@
 # Makes room for a new VM of the name of an abandoned one. Its images stay beside their former
 # paths, as those of a VM that has moved back: move-target.sh. Its /etc share stays in use. p_name
 # p_cluster: empty unless it is a controller
-# p_since p_until: names of backups, from when it was abandoned and from when it has last run
+# p_chosen: the name of the backup that the recovery restores, or empty
 
 # read_image RECORD: sets `image` to its path, and `file` to its name.
 read_image() {
@@ -25,12 +25,11 @@ require_idle() {
   done
 }
 
-# Under their names, the backups of the abandoned cluster would pass for the newest of the site. A
-# host that is in use again also has later ones, which are copies of those of the site.
-rename_own_backups() {
+# Under their names, the backups of the abandoned cluster would pass for those of the site. Nothing
+# tells them from other backups on this host. The chosen one stays, for a repeated recovery.
+rename_backups() {
   for found in *.tar.gz.age; do
-    if ! is_backup "$found" || [ "$found" = "$p_since" ]; then continue; fi
-    printf '%s\n' "$p_since" "$found" "$p_until" | sort -c 2>/dev/null || continue
+    if ! is_backup "$found" || [ "$found" = "$p_chosen" ]; then continue; fi
     mv -nT "./$found" "./$found.abandoned"
   done
 }
@@ -39,12 +38,12 @@ set_backups_aside() {
   [ -n "$p_cluster" ] || return 0
   if [ -d "$STATE/backups/$p_cluster" ]; then
     cd "$STATE/backups/$p_cluster"
-    rename_own_backups
+    rename_backups
   fi
   [ -d "$directory/etc/pulumi-microvm/backups" ] || return 0
   cd "$MICROVMS"
   for part in "$p_name" etc pulumi-microvm backups; do enter "$part"; done
-  rename_own_backups
+  rename_backups
 }
 
 # The name comes from the time of the record, so that a repeated run finds the same one.

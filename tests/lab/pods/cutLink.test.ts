@@ -143,10 +143,8 @@ soakDescribe("a cut link", () => {
     await reinstallHosts("hv2");
     const vms = each(["kc1", "kw1", "kw2"], "hypervisor", "hv2");
     await site.set({ "hypervisors.hv1.forget": true, ...vms });
-    const refused = await program(...RECOVER);
-    expect(refused).toMatchObject({ code: 3, text: expect.stringContaining("two clusters") });
-    const [, backup = ""] = /was restored at[^]*?--backup\s+(\S+)/.exec(refused.text) ?? [];
-    await ok(program(...RECOVER, "--backup", backup));
+    // The state has the controller of the restored cluster, so nothing is asked.
+    await ok(program(...RECOVER));
     expect(await callApp(SHOP)).toBe("apples figs");
     expect(await inNotes("cat /data/text")).toBe("only copy");
     await expectNoChanges();

@@ -31,7 +31,14 @@ import {
   startCli,
   until,
 } from "../lab";
-import { RECOVER, followScreen, killHost, loseState, reinstallHosts } from "../losses";
+import {
+  RECOVER,
+  chooseLastCluster,
+  followScreen,
+  killHost,
+  loseState,
+  reinstallHosts,
+} from "../losses";
 import { leaks, searchGuest, searchHost, searchOperator, watched } from "../secretSearch";
 import { countTraffic } from "../traffic";
 import { withRestic } from "./bucket";
@@ -434,6 +441,7 @@ soakTest(
       writeFileSync(draft, "");
       const refused = await program(...RECOVER).finally(() => rmSync(draft));
       expect(refused.text).toMatch(/uncommitted changes .*; nothing was changed/);
+      return chooseLastCluster();
     });
     expect(await caFingerprint("kc1")).toBe(ca);
     await expectShopOfBackup();

@@ -25,6 +25,7 @@ import {
 } from "../lab";
 import {
   RECOVER,
+  chooseLastCluster,
   cutLink,
   killHost,
   loseState,
@@ -176,7 +177,8 @@ soakDescribe("two losses", () => {
     await prepareStack();
     expect(await failing(program("up", "--yes", "--take-over"))).toMatch(REPLACED);
     await expectPlainUpRefused("hv2", REPLACED);
-    expect(await resultOf(...RECOVER)).toMatch(/kc1, kw1, kw2 +new on hv2[^]*is recovered/);
+    const text = await resultOf(...RECOVER, ...(await chooseLastCluster()));
+    expect(text).toMatch(/kc1, kw1, kw2 +new on hv2[^]*is recovered/);
     await expectRows("first second third");
     await expectNoChanges();
   });

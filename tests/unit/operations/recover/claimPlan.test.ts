@@ -2,10 +2,6 @@
 import type { ClaimFacts } from "../../../../operations/recover/claimFacts";
 import { planClaimsForRecovery } from "../../../../operations/recover/claimPlan";
 import { describeClaimFate, describeUnusedData } from "../../../../operations/recover/claimText";
-import {
-  chooseClusterLine,
-  separateClusterLines,
-} from "../../../../operations/backups/cluster/lines";
 import { refuseUnreadWorkers } from "../../../../operations/recover/refusals";
 import type { BackupReceipt, ClaimSnapshot } from "../../../../clients/backups/receipts";
 import type { DataSource } from "../../../../contract/owedData";
@@ -358,47 +354,6 @@ test("a claim that Git may have deleted gets no promise", () => {
   expect(textOf(onlyInBackups)).toContain("if an app still has it");
   const releases = [{ namespace: "shop", name: "db" }];
   expect(textOf({ ...onlyInBackups, releases })).toMatch(/^from the backup/);
-});
-
-test.each([
-  ["before the restore", "20270103", "uid", false],
-  ["after it, by the old cluster", "20270106", "uid", true],
-  ["after it, by the restored one", "20270106", `uid.${dayOf(4) / 1000}`, false],
-  ["by an unrelated cluster", "20270106", "other", false],
-  ["that a host of the site has too", "20270107", "uid", false],
-])("a backup of the cluster %s", (_, day, identity, isPassedOver) => {
-  const others = [
-    { name: "20270105T000000Z", identity: `uid.${dayOf(4) / 1000}` },
-    { name: "20270107T000000Z" },
-  ];
-  const backup = { name: `${day}T000000Z`, identity };
-  const all = [backup, ...others].sort((a, b) => b.name.localeCompare(a.name));
-  expect(separateClusterLines(all).own.includes(backup)).toBe(!isPassedOver);
-});
-
-describe("after a restore on day 4", () => {
-  const restoredOn = (day: number) => `uid.${dayOf(day) / 1000}`;
-  const made = (day: number, identity?: string) => ({ name: `2027010${day}T000000Z`, identity });
-  const restored = made(6, restoredOn(4));
-
-  test.each([
-    ["the newest backup", [made(7, "uid"), restored]],
-    ["an older backup, because the rehearsal still runs", [restored, made(5, "uid")]],
-    ["one that a host of the site has too", [restored, made(5), made(5, "uid")]],
-  ])("the owner chooses if the first cluster has made %s", (_, listed) => {
-    const real = listed.find(({ identity }) => identity === "uid")?.name ?? "";
-    const offers = [`since .*--backup ${real}`, `restored at .*--backup ${restored.name}`];
-    for (const offer of offers) {
-      const remedy = expect.stringMatching(offer);
-      expect(() => chooseClusterLine(listed)).toThrow(expect.objectContaining({ remedy }));
-    }
-  });
-
-  test("a later restore has made that choice", () => {
-    const last = made(9, restoredOn(8));
-    const listed = [last, made(7, "uid"), restored];
-    expect(chooseClusterLine(listed)).toMatchObject({ own: [last, restored], remarks: [] });
-  });
 });
 
 test("a stopped worker that may have a claim's directory is refused", () => {

@@ -8,14 +8,12 @@ import {
   toVmMark,
 } from "../../../../contract/vmMarks";
 import type { VmIdentity } from "../../../../contract/vmMarks";
-import {
-  chooseClusterLine,
-  separateClusterLines,
-  findAbandonedPeriod,
-} from "../../../../operations/backups/cluster/lines";
+import { chooseClusterLine } from "../../../../operations/backups/cluster/lines";
+import type { ClusterBackupName } from "../../../../operations/backups/cluster/lines";
 import {
   findSiteLosses,
   leaveOutAbandonedVms,
+  listKnownControllers,
   listOutdatedInState,
   listPlacedVms,
   planVmMarks,
@@ -99,7 +97,6 @@ const KEPT_OFF = { isKeptOff: true };
 const EARLIER = { identity: undefined };
 const earlierMarks = (host: string) => NAMES.map((vm) => ({ vm, at: day(10), host }));
 const made = (identity: string, number: number) => ({ name: backupOf(number), identity });
-const TWO_UIDS = [made("other", 11), made("uid", 2)];
 const onHost = (number: number) => ({ name: backupOf(number), host: "hv1" });
 
 test.each<[string, Case, string]>([
@@ -217,7 +214,7 @@ test("a doubt offers both ways, and a live abandoned VM is stopped first", () =>
 test("the plan says what the old disks may have, and what cannot be told", () => {
   const textOf = (one: Case) =>
     withoutCommandMarks(describeJudgedVms(listPlacedVms(survey(one)), {}, true).join("\n"));
-  expect(textOf({ marks: MARKS })).toMatch(/since 2027-01-10 00:00 UTC.* only copy.*recovery.md#/);
+  expect(textOf({ marks: MARKS })).toMatch(/since it left them.* only copy.*recovery.md#/);
   expect(textOf({})).toMatch(/No state proves[^]*recover --abandon kc1 kw1\n$/);
   expect(textOf({ state: ["hv1", FIRST] })).toBe("");
 });
@@ -267,77 +264,63 @@ test("the advice for a silent host keeps the disks of a forgotten one", () => {
   );
 });
 
-test("the later backups of an abandoned cluster are passed over, also on its host", () => {
-  const all = [onHost(16), onHost(12), { name: backupOf(12), identity: "uid" }, ...UNMARKED];
-  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
-  expect(separateClusterLines(all, abandoned).own).toEqual(UNMARKED);
-  // The site has used the host again, and has copied a backup there.
-  expect(separateClusterLines([onHost(18), ...all], abandoned).own[0]).toEqual(onHost(18));
+test("a mark without an identity stays on its host, until a generation covers it", () => {
+  const earlier = { vm: "kc1", at: day(3), host: "hv1" };
+  expect(formatVmMarksOfHost([earlier], "hv1")).toBe(`kc1@${day(3)}`);
+  expect(formatVmMarksOfHost([earlier], "hv3")).toBe("");
+  expect(formatVmMarksOfHost([earlier, MARKS[0]], "hv1")).toBe(formatVmMarks([MARKS[0]]));
 });
 
-test("a backup that only the host of an abandoned controller has is named", () => {
-  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
-  for (const others of [[], UNMARKED]) {
-    const { own, remarks } = chooseClusterLine([onHost(16), ...others], abandoned);
-    expect(own).toEqual(others);
-    expect(remarks.join()).toContain(`--backup ${backupOf(16)}`);
-  }
-  expect(chooseClusterLine([onHost(18), onHost(16)], abandoned).remarks).toEqual([]);
-});
+describe("the cluster's backup", () => {
+  /** hv1 has an abandoned kc1, and the state its successor. */
+  const REPLACED: Case = { state: ["hv2", SECOND] };
+  const restored = (number: number) => ({ ...made(RESTORED, number), marks: MARKS });
+  const choose = (one: Case, ...all: ClusterBackupName[]) =>
+    chooseClusterLine(
+      all.sort((a, b) => b.name.localeCompare(a.name)),
+      listKnownControllers(survey(one)),
+    );
+  const offering = (...days: number[]) =>
+    expect.objectContaining({
+      remedy: expect.stringMatching(days.map((one) => `--backup ${backupOf(one)}`).join("[^]*")),
+    });
 
-test("it is also named beside a remark about the bucket's clusters", () => {
-  const abandoned = [{ host: "hv1", since: day(10), lastWrite: day(16) }];
-  const { remarks } = chooseClusterLine([onHost(16), made("uid", 12), ...TWO_UIDS], abandoned);
-  expect(remarks.map((one) => one.split("--backup ")[1])).toEqual([backupOf(16), backupOf(11)]);
-});
+  test.each([2, 11, 19])("is that of the state's controller, also on its day %i", (number) => {
+    const { own, remarks } = choose(REPLACED, made("uid", 3), made("uid", 12), restored(number));
+    expect(own).toEqual([restored(number)]);
+    expect(remarks.join().includes(`--backup ${backupOf(12)}`)).toBe(number < 12);
+  });
 
-test("if the owner takes that backup, it keeps its name for a repeated run", () => {
-  const controller = { host: "hv1", since: day(10), lastWrite: day(16) };
-  const setsAsideAfter = (chosen?: string) => findAbandonedPeriod(controller, chosen).since;
-  expect(setsAsideAfter(backupOf(15))).toBe(day(15));
-  for (const other of [undefined, "own.age", backupOf(2), backupOf(18)]) {
-    expect(setsAsideAfter(other)).toBe(day(10));
-  }
-});
+  test.each<[string, Case]>([
+    ["the state is lost", {}],
+    ["only the hosts' marks have the later controller", { marks: MARKS }],
+    ["the later cluster may be a rehearsal", { state: ["hv1", FIRST] }],
+    ["a recovery has replaced both, and was interrupted", { state: ["hv2", THIRD] }],
+  ])("is the owner's choice if %s", (_, one) => {
+    expect(() => choose(one, made("uid", 3), restored(11))).toThrow(offering(11, 3));
+  });
 
-test("the only earlier mark stays the beginning of the VM on its host", () => {
-  const successor = toVmMark("kc1", makeVmIdentity([undefined], { vmId: "e", since: day(12) }));
-  const known = [successor, { vm: "kc1", at: day(3), host: "hv1" }];
-  const onHosts = (host: string) =>
-    parseVmMarks(formatVmMarksOfHost(known, host)).map((mark) => ({ ...mark, host }));
-  expect(onHosts("hv3")).toEqual([{ ...successor, host: "hv3" }]);
-  const [controller] = survey({ vm: EARLIER, marks: onHosts("hv1") }).judged;
-  expect(controller).toMatchObject({ name: "kc1", verdict: "abandoned", since: day(12) });
-});
+  test("is the owner's choice between clusters without a generation", () => {
+    const earlier = { ...made(RESTORED, 11), marks: parseVmMarks(`kc1@${day(10)}`) };
+    expect(() => choose(REPLACED, made("uid", 3), earlier)).toThrow(offering(11, 3));
+  });
 
-test("a VM of an earlier release ends at the latest mark, if its host has lost its own", () => {
-  const successor = makeVmIdentity([undefined], { vmId: "e", since: day(12) });
-  const marks = [
-    { ...toVmMark("kc1", successor), host: "hv1" },
-    ...[3, 10].map((number) => ({ vm: "kc1", at: day(number), host: "hv3" })),
-  ];
-  const [controller] = survey({ vm: EARLIER, marks }).judged;
-  expect(controller).toMatchObject({ name: "kc1", verdict: "abandoned", since: day(10) });
-});
+  test("is the owner's choice after a rehearsal, but not beside the cluster before both", () => {
+    const rehearsal = { ...made(`uid.${day(12)}`, 13), marks: marksOf(THIRD) };
+    const ask = () => choose(REPLACED, made("uid", 3), restored(11), rehearsal);
+    expect(ask).toThrow(offering(13, 11));
+    expect(ask).not.toThrow(offering(3));
+  });
 
-test("a new cluster replaces the one that was there first, but not a later one", () => {
-  const successor = { ...made("new", 11), marks: MARKS };
-  expect(separateClusterLines([made("old", 12), successor, made("old", 2)]).own[0]).toBe(successor);
-  expect(chooseClusterLine([made("later", 12), successor]).own[0]).toEqual(made("later", 12));
-});
+  test("can be on a host of the site alone", () => {
+    const { own } = choose({ state: ["hv1", FIRST] }, onHost(16), made("uid", 12));
+    expect(own).toEqual([onHost(16), made("uid", 12)]);
+  });
 
-test("the host of an abandoned controller vouches for no backup", () => {
-  const both = [onHost(12), made("uid", 12)];
-  const abandonedSince = (number: number) => [
-    { host: "hv1", since: day(number), lastWrite: day(16) },
-  ];
-  expect(separateClusterLines([...both, ...UNMARKED], abandonedSince(15)).own).toEqual(UNMARKED);
-  const successor = { ...made("new", 11), marks: MARKS };
-  expect(separateClusterLines([...both, successor], abandonedSince(10)).own).toEqual([successor]);
-});
-
-test("a new cluster without marks is named beside later backups of the former one", () => {
-  const { remarks } = chooseClusterLine([made("uid", 12), ...TWO_UIDS]);
-  expect(remarks.join()).toContain(`--backup ${backupOf(11)}`);
-  expect(chooseClusterLine(TWO_UIDS).remarks).toEqual([]);
+  test("is only offered if only the host of an abandoned controller has it", () => {
+    const { own, remarks } = choose(REPLACED, onHost(16), onHost(11), restored(11));
+    expect(own).toEqual([onHost(11), restored(11)]);
+    expect(remarks).toEqual([expect.stringContaining(`on hv1, add: --backup ${backupOf(16)}`)]);
+    expect(() => choose(REPLACED, onHost(16))).toThrow(offering(16));
+  });
 });

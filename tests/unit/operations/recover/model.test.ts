@@ -1,6 +1,6 @@
 /**
  * Random histories of a site against the decisions of `recover`. The rules are in
- * model/siteRules.ts, model/claimRule.ts and model/appRules.ts.
+ * model/siteRules.ts, model/claimRule.ts and model/appRules.ts. MODEL_HISTORIES sets their number.
  */
 import type { JudgedVm } from "../../../../observation/namesakes/verdict";
 import type { PlannedClaim } from "../../../../operations/recover/claimFacts";
@@ -16,6 +16,7 @@ import type { Decisions, Report } from "./model/recovery";
 import { SETS_SURVIVOR_ASIDE, TAKES_ABANDONED_VM } from "./model/siteRules";
 
 const FIRST_SEED = Number(process.env["MODEL_SEED"] ?? 0) * 1_000_000;
+const HISTORIES = Number(process.env["MODEL_HISTORIES"] ?? (SOAK ? 20_000 : 1000));
 const REAL: Decisions = {
   survey: leaveOutAbandonedVms,
   planClaims: planClaimsForRecovery,
@@ -30,7 +31,7 @@ function play(seed: number, decisions: Decisions, counts = newCounts()) {
 
 test("each recovery continues the real line, and rarely leaves a choice to the owner", () => {
   const counts = newCounts();
-  for (let index = 0; index < (SOAK ? 20_000 : 1000); index++) {
+  for (let index = 0; index < HISTORIES; index++) {
     const { faults, log } = play(FIRST_SEED + index, REAL, counts);
     if (faults.length > 0) throw new Error([`history ${index}`, ...log, ...faults].join("\n"));
   }
@@ -41,7 +42,7 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
   expect(counts.pairs).toBeGreaterThan(counts.recoveries / 20);
   expect(counts.rehearsals).toBeGreaterThan(counts.recoveries / 100);
   expect(counts.named).toBeLessThan(counts.given / 3);
-}, 3_600_000);
+}, 36_000_000);
 
 // Rare ones: backups of abandoned controllers, marks of earlier releases, and a second loss during
 // a recovery.

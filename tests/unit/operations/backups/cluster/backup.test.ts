@@ -370,7 +370,7 @@ describe("without a file and a key", () => {
     const bucketHas = (name: string) =>
       jest.mocked(openRepositoryAt).mockResolvedValue({
         restic: { require: dump },
-        snapshots: [{ id: "1", paths: [`/${name}`] }],
+        snapshots: [{ id: "1", paths: [`/${name}`], hostname: "uid" }],
       });
     bucketHas(stored);
     const remedy: unknown = expect.stringMatching(`verify ${stored}\\n.*verify ${NEWEST}`);
@@ -383,7 +383,7 @@ describe("without a file and a key", () => {
     expect(await verify(NEWEST)).toContain("is whole");
   });
 
-  test("the remedy leads with the restored cluster if the replaced one still uploads", async () => {
+  test("the remedy offers each cluster if the replaced one still uploads", async () => {
     setUp("KEY", new Map(), { backupRepository: "s3:x" });
     const [restored, replaced] = ["20261221T030000Z.tar.gz.age", "20261222T030000Z.tar.gz.age"];
     const restoredAt = Date.parse("2026-12-20T12:00:00Z") / 1000;
@@ -392,7 +392,9 @@ describe("without a file and a key", () => {
       { id: "2", paths: [`/${replaced}`], hostname: "uid" },
     ];
     jest.mocked(openRepositoryAt).mockResolvedValue({ restic: { require: dump }, snapshots });
-    const remedy: unknown = expect.stringMatching(`^For the restored .*verify ${restored}`);
+    const remedy: unknown = expect.stringMatching(
+      `since .*verify ${replaced}\\n.*restored at .*verify ${restored}`,
+    );
     await expect(verify()).rejects.toMatchObject({ remedy });
     expect(await verify(restored)).toMatch(RegExp(`^${restored} is whole`));
   });

@@ -11,10 +11,7 @@ import {
   parseVmMarks,
   toVmMark,
 } from "../../../../../contract/vmMarks";
-import {
-  chooseClusterLine,
-  findAbandonedPeriod,
-} from "../../../../../operations/backups/cluster/lines";
+import { chooseClusterLine } from "../../../../../operations/backups/cluster/lines";
 import type {
   ClaimFacts,
   ClusterKnowledge,
@@ -22,8 +19,8 @@ import type {
 } from "../../../../../operations/recover/claimFacts";
 import {
   findSiteLosses,
-  listAbandonedControllers,
   listAbandonedInTheWay,
+  listKnownControllers,
   listOutdatedInState,
   listPlacedVms,
   planVmMarks,
@@ -40,7 +37,13 @@ import { CliError } from "../../../../../operations/terminal/errors";
 import { judgeHalves, judgeOwedSources, judgeStarts } from "./appRules";
 import { judgeClaim } from "./claimRule";
 import type { Dice } from "./dice";
-import { findWantedBackup, judgeClusterBackup, judgeSurvivors, judgeVerdicts } from "./siteRules";
+import {
+  findWantedBackup,
+  isOffered,
+  judgeClusterBackup,
+  judgeSurvivors,
+  judgeVerdicts,
+} from "./siteRules";
 import { listClusterBackups, readClaims, readSite, seconds } from "./view";
 import type { ListedBackup, View } from "./view";
 import { NODES, VMS, iso, listVms, namespaceOf } from "./world";
@@ -272,12 +275,15 @@ export class Recovery {
   private chooseBackup(survey: SiteSurvey) {
     const { view, report } = this;
     if (this.dice.chance(0.07)) return undefined;
-    const listed = listClusterBackups(view);
     const wanted = findWantedBackup(view);
     const ca =
       survey.members.find(({ caFingerprint }) => caFingerprint)?.caFingerprint ?? view.state?.uid;
+    const all = listClusterBackups(view);
+    // As `withoutOtherCas`.
+    const ofCa = all.filter(({ backup }) => backup.cluster.uid === ca);
+    const listed = ofCa.length > 0 ? ofCa : all;
     try {
-      const { own, remarks } = chooseClusterLine(listed, listAbandonedControllers(survey));
+      const { own, remarks } = chooseClusterLine(listed, listKnownControllers(survey));
       const remark = remarks.join("\n");
       const chosen = own.find(({ backup }) => backup.cluster.uid === (ca ?? backup.cluster.uid));
       // An old state pins a former CA, and the plan names the backups of the other one.
@@ -285,7 +291,7 @@ export class Recovery {
         report.log.push(`  takes ${chosen?.name ?? "none"}`);
         report.faults.push(...judgeClusterBackup(view, chosen?.backup, remark));
         if (report.faults.length > 0) report.log.push(...listed.map(describeBackup));
-        if (!wanted || chosen?.backup === wanted || !remark.includes(wanted.name)) {
+        if (!wanted || chosen?.backup === wanted || !isOffered(view, wanted, remark)) {
           return chosen?.backup;
         }
       }
@@ -300,11 +306,8 @@ export class Recovery {
   private replaceMachines({ survey, losses }: MachinePlan, backup?: ClusterBackup) {
     const { world, view } = this;
     // As microvm-abandon.sh.
-    for (const old of listAbandonedInTheWay(survey).filter(({ name }) => name === "kc1")) {
-      const { since, until } = findAbandonedPeriod(old, backup?.name);
-      view.places.kc1.backups = view.places.kc1.backups.filter(
-        ({ made }) => seconds(made) <= since || seconds(made) > until,
-      );
+    if (listAbandonedInTheWay(survey).some(({ name }) => name === "kc1")) {
+      view.places.kc1.backups = view.places.kc1.backups.filter((one) => one === backup);
     }
     if (backup !== undefined && !listClusterBackups(view).some((one) => one.backup === backup)) {
       this.report.faults.push("sets the chosen backup aside");

@@ -6,7 +6,8 @@
  * - If that record names it, the plan does not ask. It may ask if the VM runs, or starts with its
  *   host: a rehearsal of `recover` leaves the same facts.
  * - Any other abandoned VM is not taken in silence: the plan asks, or says what it assumes.
- * - The cluster gets the newest backup of the real line.
+ * - The cluster gets the newest backup of the real line. If only the host of an abandoned
+ *   controller has it, the plan names that host.
  */
 import { parseVmMarks } from "../../../../../contract/vmMarks";
 import type { VmIdentity } from "../../../../../contract/vmMarks";
@@ -103,12 +104,20 @@ function isMarkedBefore(backup: ClusterBackup, view: View): boolean {
   return times.some((time) => time > born && time < backup.made);
 }
 
+/** Whether the plan names this backup, or the host that has it. */
+export const isOffered = ({ world }: View, backup: ClusterBackup, remark: string): boolean =>
+  remark.includes(backup.name) ||
+  world.openHosts.some(
+    ({ name, backups, vms }) =>
+      backups.includes(backup) && vms.kc1 && !world.isOwn(vms.kc1) && remark.includes(`on ${name}`),
+  );
+
 /** `remark`: what the plan says about other backups. */
 export function judgeClusterBackup(view: View, chosen?: ClusterBackup, remark = ""): string[] {
   const wanted = findWantedBackup(view);
   if (wanted === undefined || chosen === wanted) return [];
   if (chosen === undefined || chosen.made < wanted.made)
-    return ["passes over the cluster's backup"];
+    return isOffered(view, wanted, remark) ? [] : ["passes over the cluster's backup"];
   // If the site has gone on from this backup, it is on the real line.
   if (chosen.name === view.world.cluster.origin) return [];
   // Only the bucket records which cluster has made a backup.
