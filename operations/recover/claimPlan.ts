@@ -237,17 +237,16 @@ function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimF
 function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | undefined {
   const { facts, volumes, bound, untied } = one;
   if (bound?.doubt !== undefined) return bound.doubt;
-  const withData = volumes.filter(mayHaveData);
   if (end?.bound !== undefined) {
     // The cluster's backup can be that of a rehearsal.
-    return !isClusterCurrent(facts) && hasSecondWriter(end, withData) ? "two lines" : undefined;
+    return !isClusterCurrent(facts) && hasSecondWriter(end, volumes) ? "two lines" : undefined;
   }
   if (facts.unreadVms.length > 0) return "disk not read";
   if (end === undefined) return undefined;
   if (end.boundToOther !== undefined) return "renamed";
   const hasRival = ({ since }: ClaimVolume): boolean =>
     since > end.since && hasBackupAfter(end, since);
-  if (hasSecondWriter(end, withData) || volumes.some(hasRival)) return "two lines";
+  if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
   const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";
   return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;

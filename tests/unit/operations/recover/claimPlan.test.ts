@@ -157,7 +157,7 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     { doubt: "two lines" },
   ],
   [
-    "the abandoned one of these has backed up without files",
+    "one of these has backed up without files",
     {
       ...backups(backup(5, 4, { accepted: true }), {
         ...backup(6, 1),
@@ -165,7 +165,7 @@ test.each<[string, Partial<ClaimFacts>, object]>([
       }),
       volumes: [],
     },
-    { snapshot: { id: "day-5" } },
+    { doubt: "two lines" },
   ],
   [
     "has a last backup that any cluster can have made",

@@ -36,7 +36,7 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
     if (faults.length > 0) throw new Error([`history ${index}`, ...log, ...faults].join("\n"));
   }
   expect(counts.setAside).toBeGreaterThan(counts.recoveries / 10);
-  expect(counts.asked).toBeLessThan(counts.recoveries / 8);
+  expect(counts.asked).toBeLessThan(counts.recoveries / 7);
   expect(counts.misled).toBeLessThan(counts.recoveries / 100);
   expect(counts.owed).toBeGreaterThan(counts.recoveries / 20);
   expect(counts.pairs).toBeGreaterThan(counts.recoveries / 20);
@@ -44,14 +44,14 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
   expect(counts.named).toBeLessThan(counts.given / 3);
 }, 36_000_000);
 
-// Rare ones: backups of abandoned controllers, marks of earlier releases, and a second loss during
-// a recovery.
-test.each([3029, 9410, 24812, 27538, 43415, 43940, 7032633, 7047805, 506885005451, 506885016044])(
-  "history %i has no fault",
-  (seed) => {
-    expect(play(seed, REAL).faults).toEqual([]);
-  },
-);
+// Rare ones: backups of abandoned controllers, marks of earlier releases, a second loss during a
+// recovery, and a rehearsal beside an empty volume.
+test.each([
+  3029, 9410, 24812, 27538, 43415, 43940, 5000074, 5000211, 7032633, 7047805, 9000657, 506885005451,
+  506885016044,
+])("history %i has no fault", (seed) => {
+  expect(play(seed, REAL).faults).toEqual([]);
+});
 
 /** Each mutation still names the data that it leaves, so only the strict rule can find it. */
 const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>

@@ -68,7 +68,9 @@ export function judgeClaim(claim: string, one: Case, report: Report): string | u
   );
   // The owner has begun that restore.
   const wasOwed = one.facts.owed.some((owed) => JSON.stringify(owed.source).includes(source));
-  if (isRehearsed && hasData && !wasOwed) {
+  // A plan cannot end a wait in a cluster that it has not read.
+  const isUnread = one.facts.cluster.state === "not read" && !one.due.some(isOf(claim));
+  if (isRehearsed && hasData && !wasOwed && !isUnread) {
     report.faults.push(TAKES_REHEARSAL);
     report.log.push(describeCase(claim, [], one));
   }
@@ -211,7 +213,10 @@ function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
     facts.directories.some(({ volume, isEmpty }) => isOther(volume) && !isEmpty) ||
     (isOther(bound?.name) && bound?.data !== "gone");
   const isAwaited = recovery?.unheld.includes(claim) && last.since >= recovery.since;
-  if (!hasOtherData && !isAwaited) return last.volume;
+  const hasLaterBackup = snapshots.some(
+    ({ receipt, time }) => receipt?.volume !== last.volume && Date.parse(time) > last.since,
+  );
+  if (!hasOtherData && !isAwaited && !hasLaterBackup) return last.volume;
   // A volume that nobody has chosen began empty. It is a second line beside that data, or beside
   // what an open recovery is to give the claim.
   if (!last.isChosen) return undefined;
@@ -219,8 +224,5 @@ function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
   if (facts.directories.some(({ volume }) => volume === last.volume)) return last.volume;
   // The last volume is lost, and no running cluster vouches for it. It may be that of a rehearsal,
   // if an earlier one has a later backup, or is on a disk, which does not tell its last use.
-  const hasLaterBackup = snapshots.some(
-    ({ receipt, time }) => receipt?.volume !== last.volume && Date.parse(time) > last.since,
-  );
   return hasLaterBackup || (bound !== undefined && bound.data !== "gone") ? undefined : last.volume;
 }
