@@ -168,8 +168,6 @@ export function listKnownControllers(survey: SiteSurvey): KnownControllers {
   };
 }
 
-export const listAbandonedControllers = listKnownControllers;
-
 /**
  * What a recovery writes before its first change: all known marks, the identities that the new VMs
  * will replace, and the owner's word. A lost VM gets no successor here, because its host may return

@@ -30,8 +30,8 @@ import { hasLostCeph, isCephStillLost } from "./cluster/ceph";
 import { describeLostHostPaths } from "./hostPaths";
 import {
   findSiteLosses,
-  listAbandonedControllers,
   listAbandonedInTheWay,
+  listKnownControllers,
   listKeptVms,
   listOutdatedInState,
   requireReplaceableCluster,
@@ -226,12 +226,8 @@ async function chooseClusterBackup(
     caFingerprint: ofSurvivor ?? stated ?? recorded?.caFingerprint,
     identities: identity === undefined ? usual : [identity, ...usual],
   };
-  const sources = await listClusterBackupsToTry(
-    context,
-    search,
-    given,
-    listAbandonedControllers(survey),
-  );
+  const controllers = listKnownControllers(survey);
+  const sources = await listClusterBackupsToTry(context, search, given, controllers, wanted);
   const found = await openNewestClusterBackup(sources, wanted, search);
   if (found !== undefined || sources.length === 0) return found;
   refuseRecovery(

@@ -102,7 +102,7 @@ export async function listClusterBackupsToTry(
   search: BackupSearch,
   given: string | undefined,
   controllers: KnownControllers,
-  wanted?: WantedCluster,
+  wanted: WantedCluster,
 ): Promise<ClusterBackupSource[]> {
   const isFile = given !== undefined && existsSync(given);
   const all = isFile ? [] : await findClusterBackups(context, search);
@@ -111,7 +111,7 @@ export async function listClusterBackupsToTry(
     const fetch = (copy: string): Promise<void> => copyFile(given, copy);
     return named.length > 0 ? named : [{ name: basename(given), place: "on this machine", fetch }];
   }
-  const possible = wanted ? await withoutOtherCas(all, wanted, search) : all;
+  const possible = await withoutOtherCas(all, wanted, search);
   const { own, remarks } = chooseClusterLine(possible, controllers);
   search.remarks.push(...remarks);
   return own;
