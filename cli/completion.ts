@@ -9,11 +9,10 @@ import { join, resolve } from "node:path";
 import type { Command, Option } from "commander";
 import { nearestProject } from "../base/project";
 import { siteFilesByStack } from "../base/stackFiles";
-import { parseCopyStackName } from "../contract/copies";
 import { unlessThrown } from "../contract/errors";
 import { packageRoot } from "../operations/setup/init/pin";
 import { bareStackName } from "../operations/terminal/target";
-import { tryLoadSites } from "../site/stack";
+import { guessStackModels } from "../site/stack";
 
 export const shellCompletionScript = (shell: string): string =>
   readFileSync(join(packageRoot(), "templates", "completion", `pulumi-microvm.${shell}`), "utf8");
@@ -124,13 +123,7 @@ function namesOfKind(kind: ValueKind | undefined, { values }: TypedWords): strin
   if (kind === "stacks") return plainWords([...files.keys()]);
   const named = values.get("--stack") ?? process.env["PULUMI_STACK"];
   const stacks = named ? [bareStackName(named)] : [...files.keys()];
-  const sites = stacks.flatMap((stack) => {
-    const own = files.has(stack) ? stack : (parseCopyStackName(stack)?.of ?? stack);
-    const file = files.get(own);
-    const models = file === undefined ? [] : (unlessThrown(() => tryLoadSites(file, own)) ?? []);
-    const ofCopy = models.filter(({ copy }) => copy?.number === parseCopyStackName(stack)?.number);
-    return ofCopy.length > 0 ? ofCopy : models;
-  });
+  const sites = stacks.flatMap((stack) => guessStackModels(files, stack));
   const vms = kind === "hypervisors" ? [] : sites.flatMap((site) => site.vms);
   const hypervisors = kind === "vms" ? [] : sites.flatMap((site) => site.hypervisors);
   return plainWords([...vms, ...hypervisors].map(({ name }) => name));

@@ -4,15 +4,17 @@
  */
 import { BACKUP_SECRETS, SITE_REPOSITORY_END, toResticCredentials } from "../contract/backups";
 import { ownCommand } from "../contract/commands";
+import { recoverabilityInput } from "../contract/lifetime";
 import { list } from "../contract/plural";
 import type { ResourceInputs } from "../contract/resources";
 import { stopsApi } from "../contract/stoppedCluster";
 import { ageRecipientsOf } from "../gitops/decryption";
-import { withCopyFingerprint } from "../site/cluster/bucket";
+import { withClusterFingerprint } from "../site/cluster/bucket";
 import { clusterBackupRecipients } from "../site/cluster/recipients";
 import { listStoppedMembers } from "../site/cluster/stoppedMembers";
 import { giteaClaimInSite } from "../site/gitops/giteaClaim";
 import type { BucketModel, SiteModel } from "../site/model";
+import { siteTraits } from "../site/traits";
 import type { Cluster } from "./cluster";
 import type { ProviderArgs } from "./resources";
 import { resourceClass } from "./sdk/managed";
@@ -25,24 +27,25 @@ class Backups extends resourceClass("Backups")<ResourceArgs<ResourceInputs<"Back
 
 /** Adds the stack's `ageKey` to the default recipients, so that the passphrase opens a backup. */
 export function withStackRecipients(model: SiteModel): SiteModel {
-  const { cluster, copies } = model;
-  if (cluster?.backup?.recipients.length !== 0 || copies !== undefined) return model;
+  const { cluster } = model;
+  if (cluster?.backup?.recipients.length !== 0 || !siteTraits(model).isRecoverable) return model;
   const own = ageRecipientsOf(new pulumi.Config().get("ageKey") ?? "");
   const backup = { ...cluster.backup, recipients: [...clusterBackupRecipients(model), ...own] };
   return { ...model, cluster: { ...cluster, backup } };
 }
 
 /** Throws a RunError if the site has a bucket, and lacks what `backup setup` writes with it. */
-export function requireBackupSetup({ cluster, copy }: SiteModel): void {
-  const { bucket, recipients = [] } = cluster?.backup ?? {};
+export function requireBackupSetup(model: SiteModel): void {
+  const { isRecoverable } = siteTraits(model);
+  const { bucket, recipients = [] } = model.cluster?.backup ?? {};
   if (bucket === undefined) return;
   const { password, accessKey, secretKey } = BACKUP_SECRETS;
   const required = bucket.address.startsWith("s3:") ? [password, accessKey, secretKey] : [password];
   const config = new pulumi.Config();
   const missing: string[] = required.filter((name) => config.getSecret(name) === undefined);
-  if (copy === undefined && recipients.length === 0) missing.push("cluster.backup.recipients");
+  if (isRecoverable && recipients.length === 0) missing.push("cluster.backup.recipients");
   // After a change of the key, the passphrase would no longer open the cluster's backups.
-  const own = copy === undefined ? ageRecipientsOf(config.get("ageKey") ?? "") : [];
+  const own = isRecoverable ? ageRecipientsOf(config.get("ageKey") ?? "") : [];
   if (recipients.length > 0 && own.length > 0 && !own.some((one) => recipients.includes(one))) {
     missing.push("its ageKey in cluster.backup.recipients");
   }
@@ -72,7 +75,7 @@ const repositoryOfStack = ({ address }: BucketModel): string =>
 export function earlierBackupsArgs(
   model: SiteModel,
 ): Pick<ProviderArgs, "backupRepository" | "backupCredentials"> {
-  if (model.copy !== undefined) return {};
+  if (!siteTraits(model).isRecoverable) return {};
   const bucket = model.cluster?.backup?.bucket;
   if (bucket === undefined) return {};
   const backupRepository = repositoryOfStack(bucket);
@@ -97,7 +100,7 @@ const listWatchedWorkers = ({ vms }: SiteModel): string[] =>
     .filter((vm) => vm.role?.includes("worker") && !vm.import && vm.updatePolicy !== "onNextBoot")
     .map(({ hostName }) => hostName);
 
-/** Returns the resource, unless the site has no bucket or is a temporary cluster. */
+/** Returns the resource, unless the site has no bucket or is not recoverable. */
 export function registerBackups(
   model: SiteModel,
   { resource }: Cluster,
@@ -108,20 +111,20 @@ export function registerBackups(
   const bucket = cluster?.backup?.bucket;
   if (cluster?.backup === undefined || bucket === undefined) return undefined;
   const { caFingerprint } = resource;
-  const isTemporary = model.copy !== undefined;
+  const { isRecoverable } = siteTraits(model);
   const ofStack = repositoryOfStack(bucket);
   const access = bucketArgs(bucket);
   const backups = new Backups(
     "backups",
     {
       ...access,
-      repository: isTemporary
-        ? caFingerprint.apply((known) => withCopyFingerprint(ofStack, known))
-        : ofStack,
+      repository: isRecoverable
+        ? ofStack
+        : caFingerprint.apply((known) => withClusterFingerprint(ofStack, known)),
       cluster: cluster.name,
       caFingerprint,
-      isTemporary,
-      pingUrl: isTemporary ? undefined : new pulumi.Config().getSecret(BACKUP_SECRETS.pingUrl),
+      ...recoverabilityInput(isRecoverable),
+      pingUrl: isRecoverable ? new pulumi.Config().getSecret(BACKUP_SECRETS.pingUrl) : undefined,
       pvcSchedule: bucket.pvcSchedule,
       checkSchedule: bucket.checkSchedule,
       checkDays: bucket.checkDays,
@@ -140,7 +143,7 @@ export function registerBackups(
       ignoreChanges: stopsApi(model.vms) ? ["stoppedMembers", "watchedWorkers", "members"] : [],
     },
   );
-  if (isTemporary) return undefined;
+  if (!isRecoverable) return undefined;
   const repository = ofStack + SITE_REPOSITORY_END;
   registerSiteBackup(model, { ...access, repository }, { ...options, dependsOn: backups });
   return backups;

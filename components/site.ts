@@ -186,8 +186,8 @@ export class Site extends pulumi.ComponentResource {
   /** The VM of that name. In a temporary cluster, the name in the site file works too. */
   getVm(name: string): MicroVm {
     const { machines, model } = this.#parts;
-    const inCopy = model.vms.find(({ nameInSite }) => nameInSite === name)?.name;
-    const found = machines.get(inCopy ?? name);
+    const renamed = model.vms.find(({ nameInSite }) => nameInSite === name)?.name;
+    const found = machines.get(renamed ?? name);
     return found ?? this.#lacks(`VM ${name}`, didYouMean(name, [...machines.keys()]));
   }
 

@@ -2,6 +2,7 @@
  * Reads the inputs that say how long a stack lasts, as values that say what to do. Resources read
  * these values, and never ask whether the stack is a temporary cluster. Pure.
  */
+import { parseCopyStackName } from "./copies";
 
 /** The input of `Backups`, and of the cluster in the provider's configuration. */
 export const recoverabilityInput = (isRecoverable: boolean): { isTemporary: boolean } => ({
@@ -45,3 +46,7 @@ export function leaseRemedy(stacks: readonly { lease?: string | undefined }[]): 
     "or copy sweep after its expiry."
   );
 }
+
+/** The stack whose configuration a run with a lease has. `copy up` sets the lease. */
+export const leasedConfigStack = (stack: string | undefined, lease: unknown): string | undefined =>
+  lease === undefined ? undefined : parseCopyStackName(stack ?? "")?.of;

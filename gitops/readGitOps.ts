@@ -12,7 +12,7 @@ import { checkFluxCanDecrypt } from "./decryption";
 import { publicGiteaWarning } from "./bootstrap/publicGitea";
 import { fluxStartWarnings } from "./bootstrap/needs";
 import type { SiteTopology } from "./fit/facts";
-import { treeChecks } from "./fit/treeChecks";
+import { sharedStorageFaults } from "./fit/sharedStorage";
 import type { FluxTreeReading } from "./forecast/versions";
 import { brokenRefWarnings, alreadyReportedRefs, sourceRefLocator } from "./references";
 import type { Disks } from "./releases/cephDisks";
@@ -186,7 +186,7 @@ async function readTree(
     };
     const seeds = await seedsIn(context, { ...gitOps, ...wanted }, disks);
     const conflicts = await pulumiFluxConflicts(context, gitOps, secrets, seeds.seeds, bootstrap);
-    const shared = await treeChecks(gitOps.site).storageFaults(context, gitOps.site);
+    const shared = await sharedStorageFaults(context, gitOps.site);
     // Several Kustomizations can apply the same file.
     const faults = [...new Set([...seeds.faults, ...conflicts, ...shared])];
     // The remedy of a conflict may also be that of a missing source.

@@ -8,15 +8,15 @@ import { withoutCommandMarks } from "../contract/commands";
 import { errorText } from "../contract/errors";
 import type { KeptBySite } from "../contract/keptBySite";
 import { listKeptBySite } from "./protection";
-import { findStackSiteFile, loadStackSite } from "./stack";
+import { findStackSiteFile, ownsSiteFile, loadStackSite } from "./stack";
 
 function readKeptBySite(directory: string, stack: string): KeptBySite | null {
   const project = nearestProject(directory);
   if (project === undefined) return null;
   try {
     const site = findStackSiteFile(project, stack, configuredSites(project).get(stack));
-    // The site of a copy protects nothing, and must not block its removal.
-    return site.copy === undefined ? listKeptBySite(loadStackSite(site).model) : null;
+    // The file of another stack protects nothing, and must not block the removal of this one.
+    return ownsSiteFile(site) ? listKeptBySite(loadStackSite(site).model) : null;
   } catch (error) {
     // A program can name its own file.
     if (error instanceof NoSiteFile) return null;

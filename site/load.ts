@@ -251,3 +251,14 @@ function kindOf(path: string): FileKind {
     return "none";
   }
 }
+
+/** The site, or each of its copies. Undefined if the file has errors. */
+export function tryLoadSites(file: string, stack: string): SiteModel[] | undefined {
+  try {
+    const { model, copies } = loadSiteWithWarnings(file, { stack });
+    return copies.length > 0 ? copies : [model];
+  } catch (error) {
+    if (error instanceof SiteError) return undefined;
+    throw error;
+  }
+}

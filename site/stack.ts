@@ -2,20 +2,19 @@
 import { parse } from "node:path";
 import { parseDocument } from "yaml";
 import { tryReadFile } from "../base/files";
-import { shellWord } from "../base/shell";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
-import { ownProjectCommand } from "../contract/commands";
 import { parseCopyStackName, copyStackName } from "../contract/copies";
 import type { NumberedCopy } from "../contract/copies";
-import { normalizeBucketAddress, withCopyFingerprint } from "./cluster/bucket";
-import { findCopyConflict } from "./copies/neighbours";
-import { beyondCount, copyConflict } from "./copies/rules";
-import { hasCopiesKey, loadSiteWithWarnings, locateSiteIssues } from "./load";
+import { unlessThrown } from "../contract/errors";
+import { normalizeBucketAddress, withClusterFingerprint } from "./cluster/bucket";
+import { compareWithOtherSites } from "./copies/otherSites";
+import { hasCopiesKey, loadSiteWithWarnings, tryLoadSites } from "./load";
 import type { LoadedSite } from "./load";
 import type { SiteModel } from "./model";
 import { SiteError } from "./parse/issues";
-import type { Issue } from "./parse/issues";
+
+export { tryLoadSites };
 
 export interface StackSite {
   file: string;
@@ -53,26 +52,8 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
  * that a new site conflicts with.
  */
 export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
-  const { project, copy } = site;
-  const file = shownPath(site.file);
   requireOneSiteFile(site);
-  const loaded = loadSiteWithWarnings(file, site);
-  if (loaded.model.copies === undefined && !isStrict) return loaded;
-  const all = project === undefined ? [] : [...siteFilesByStack(project)];
-  const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
-  if (loaded.model.copies === undefined) {
-    const taken = takenByCopies(loaded.model, others);
-    if (taken.length === 0) return loaded;
-    return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, taken)] };
-  }
-  const { count } = loaded.model.copies;
-  const issues = takenNames(loaded.copies, others);
-  if (isStrict && copy !== undefined && copy.number > count) issues.push(beyondCount(copy, count));
-  const own = copy === undefined ? loaded.copies : [loaded.model];
-  const found = isStrict && issues.length === 0 ? compare(own, others) : [];
-  issues.push(...found.filter(({ isCertain }) => isCertain));
-  if (issues.length > 0) throw new SiteError(locateSiteIssues(file, issues));
-  return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, found)] };
+  return compareWithOtherSites(site, loadSiteWithWarnings(shownPath(site.file), site), isStrict);
 }
 
 /**
@@ -81,7 +62,7 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
  */
 export function stackRepository(bucket: string, site: StackSite, caFingerprint?: string): string {
   const address = `${normalizeBucketAddress(bucket)}/${claimBackupPath(site)}`;
-  return site.copy ? withCopyFingerprint(address, caFingerprint) : address;
+  return site.copy ? withClusterFingerprint(address, caFingerprint) : address;
 }
 
 /** PROJECT.STACK: the directory of its backups. A restic server allows only a few levels. */
@@ -105,71 +86,28 @@ export function requireOneSiteFile({ project, file, stack, copy }: StackSite): v
   throw new SiteError([{ file: shownPath(file), path: [], code: "inconsistent", what, remedy }]);
 }
 
-/** Only warnings: a copy never blocks a lasting stack. */
-function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>): Issue[] {
-  return [...others].flatMap(([stack, file]) => {
-    const copies =
-      parseCopyStackName(stack) === undefined && hasCopiesKey(file) === true
-        ? tryLoadSites(file, stack)
-        : [];
-    const clash = findCopyConflict(copies ?? [], [lasting]);
-    if (clash === undefined) return [];
-    const remedy = "change it in one of the two files, unless they are in separate networks";
-    return copyConflict(["vms"], `in ${shownPath(file)}, ${clash}, which this site has`, remedy);
-  });
-}
+/** False if the stack is one of several that the file of another stack describes. */
+export const ownsSiteFile = (site: StackSite): boolean => site.copy === undefined;
 
-/** The stack with its own file keeps the name, because it may be a lasting one. */
-function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, string>): Issue[] {
-  return copies.flatMap(({ copy }) => {
-    const file = copy && others.get(copyStackName(copy));
-    if (copy === undefined || file === undefined) return [];
-    const what =
-      `${copyStackName(copy)} cannot be a temporary cluster: ` +
-      `it has the site ${shownPath(file)}`;
-    const remedy = "rename the site with copies, or that file if no stack was deployed from it";
-    return copyConflict(["copies", "count"], what, remedy);
-  });
-}
+/** The stack that the name of this one derives from, if its site is that of several stacks. */
+export const patternStackOf = (stack: string): string => parseCopyStackName(stack)?.of ?? stack;
 
-/** Sites without a common host may be in separate networks with the same addresses. */
-function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, string>) {
-  const keys = new Set(copies[0]?.hypervisors.map(({ endpoint }) => endpoint.hostKey));
-  // The copies of another site may name its file too. Its own stack has the shortest name.
-  const longestFirst = [...others].sort(([a], [b]) => b.length - a.length);
-  const stacks = new Map(longestFirst.map(([stack, file]) => [shownPath(file), stack]));
-  return [...stacks].flatMap(([file, stack]) => {
-    const issue = (isCertain: boolean, what: string, remedy: string) => [
-      { ...copyConflict(["copies"], what, remedy), isCertain },
-    ];
-    const models = tryLoadSites(file, stack);
-    if (models === undefined) {
-      const what = `${file} has errors, so the temporary clusters are not compared with it`;
-      return issue(false, what, `run: ${ownProjectCommand(`validate --site ${shellWord(file)}`)}`);
-    }
-    const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
-    const { name } = common?.find(({ shared }) => !shared) ?? {};
-    const clash = findCopyConflict(copies, models);
-    const isNear = common?.length !== 0;
-    const unless = isNear ? "" : ", unless the two sites are in separate networks";
-    return [
-      ...(name === undefined
-        ? []
-        : issue(true, `${file} does not share ${name}`, "set shared: true there, and run its up")),
-      ...(clash === undefined
-        ? []
-        : issue(isNear, `${clash}, which ${file} has`, `change it in this file${unless}`)),
-    ];
-  });
-}
+/** Whether the file is that of several stacks. Undefined if it cannot be read. */
+export const isPatternFile = (file: string): boolean | undefined => hasCopiesKey(file);
 
-/** The site, or each of its copies. Undefined if the file has errors. */
-export function tryLoadSites(file: string, stack: string): SiteModel[] | undefined {
-  try {
-    const { model, copies } = loadSiteWithWarnings(file, { stack });
-    return copies.length > 0 ? copies : [model];
-  } catch (error) {
-    if (error instanceof SiteError) return undefined;
-    throw error;
-  }
+/** The stack of a model that was loaded from the site of `stack`. */
+export const stackOfModel = (stack: string, model: SiteModel | undefined): string =>
+  model?.copy === undefined ? stack : copyStackName(model.copy);
+
+/** The models that a stack stands for: those of dev-1, dev-2 and so on for dev, otherwise one. */
+export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
+  model.copy === undefined && copies.length > 0 ? copies : [model];
+
+/** The same without the stack's configuration. `files`: by stack. Empty if its file has errors. */
+export function guessStackModels(files: ReadonlyMap<string, string>, stack: string): SiteModel[] {
+  const owner = files.has(stack) ? stack : patternStackOf(stack);
+  const file = files.get(owner);
+  const models = file === undefined ? [] : (unlessThrown(() => tryLoadSites(file, owner)) ?? []);
+  const own = models.filter(({ copy }) => copy?.number === parseCopyStackName(stack)?.number);
+  return own.length > 0 ? own : models;
 }

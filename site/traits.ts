@@ -2,42 +2,13 @@
  * What differs between a permanent stack and a temporary cluster, as values that say what to do.
  * Other code reads these values, and never asks for the kind of a site. Pure.
  */
-import type { FaultAndRemedy } from "../contract/faults";
 import { temporaryTraits } from "./copies/traits";
-import type { SiteModel } from "./model";
-import type { Issue } from "./parse/issues";
+import type { SiteKind } from "./copies/traits";
+import type { AddressSpread, SiteTraits } from "./traitTypes";
 
 export { findStackKindChange } from "./copies/traits";
 
-/** The keys of a model from which its traits follow. */
-export type SiteKind = Pick<SiteModel, "copy" | "copies">;
-
-/** Each address of the site file stands for `count` addresses, which are `addressStep` apart. */
-export interface AddressSpread {
-  count: number;
-  addressStep: number;
-}
-
-export interface SiteTraits {
-  /** False if the model is only the pattern of other stacks, and has no VMs itself. */
-  hasMachines: boolean;
-  /** The cluster and the site get backups. Otherwise, only the PVCs can have some. */
-  isRecoverable: boolean;
-  /** It deploys the newest commit of its branch. Otherwise, it may deploy any commit. */
-  followsBranch: boolean;
-  /** The names of its VMs differ from those in the site file. */
-  renamesVms: boolean;
-  /** Only if the model stands for several stacks. */
-  spread: AddressSpread | undefined;
-  /** The addresses that it uses beside those of its VMs and its cluster. */
-  furtherAddresses: readonly string[];
-  /** Follows a number of VMs in a message, if several stacks have that many. */
-  inEachStackText: string;
-  /** Why `recover` refuses the site. */
-  recoveryRefusal: FaultAndRemedy | undefined;
-  /** Why a run of this stack refuses the site. */
-  findDeployRefusal: (stack: string) => Issue | undefined;
-}
+export type { AddressSpread, SiteKind };
 
 const PERMANENT: SiteTraits = {
   hasMachines: true,

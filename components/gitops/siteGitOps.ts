@@ -11,6 +11,7 @@
 import { z } from "zod";
 import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
 import { pulumiCommand } from "../../contract/commands";
+import { siteTraits } from "../../site/traits";
 import * as pulumi from "../sdk/pulumi";
 import { findK8upFiles } from "../../site/gitops/backups";
 import type { GitOpsModel } from "../../site/gitops/model";
@@ -150,14 +151,19 @@ function valueOf<T>(output: pulumi.Output<T>): Promise<T> {
 async function pushedTree(
   gitOps: GitOpsModel,
   read: GitOpsReading,
-  { copy }: SiteMachines,
+  site: SiteMachines,
 ): Promise<PushedGitOpsTree | undefined> {
   const { tree, repository, branch } = gitOps;
   const { repository: root, source, notApplied, webhook } = read;
   if (!tree || !root || !source || !repository) return undefined;
   const { directory } = tree;
   const name = `${repository.owner}/${repository.name}`;
-  const pushed = await readCheckoutToPush(directory, source, branch, copy !== undefined);
+  const pushed = await readCheckoutToPush(
+    directory,
+    source,
+    branch,
+    !siteTraits(site).followsBranch,
+  );
   const all = { ...pushed, directory, path: root.path, branch, repository: name, notApplied };
   const found = await readFluxSubmodules(gitOps, read, pushed);
   if (found === undefined) return { ...all, webhook };

@@ -5,14 +5,12 @@ import { getStack } from "@pulumi/pulumi/metadata";
 import { adviseThroughEngine } from "../../base/adviceFile";
 import { toEngineText } from "../../base/printable";
 import { readRunSettings } from "../../base/runSettings";
-import { parseCopyStackName } from "../../contract/copies";
+import { leasedConfigStack } from "../../contract/lifetime";
 
 /** The message as the engine and the user's program get it: plain, and with the stack. */
 export function finishProgramMessage(message: string): string {
   const stack = getStack() || undefined;
-  // `copy up` sets the lease, and gives the copy the configuration of its site's stack.
-  const isCopy = readRunSettings().lease !== undefined;
-  const configStack = isCopy ? parseCopyStackName(stack ?? "")?.of : undefined;
+  const configStack = leasedConfigStack(stack, readRunSettings().lease);
   return toEngineText(adviseThroughEngine(message, { stack, configStack }));
 }
 

@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { FLUX_NAMESPACE } from "../../contract/gitops";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { GitOpsModel } from "../../site/gitops/model";
-import type { SiteModel } from "../../site/model";
 import { InputError } from "../../contract/errors";
 import { formatFault, manifestLocator } from "../releases/fault";
 import type { TreeFault } from "../releases/fault";
@@ -42,9 +41,6 @@ interface StatedSync {
   source: BootstrapObject;
 }
 
-/** `site` tells whether the tree is for copies. */
-type GitOpsWithSite = GitOpsModel & { site?: Pick<SiteModel, "copies"> };
-
 interface StackSecrets {
   ageKey?: string;
   clusterSecrets?: object;
@@ -75,7 +71,7 @@ export const ageSecretName = (sync: StatedSync | undefined): string =>
  * with all faults. `directory` is the repository's root, and `path` that of the root Kustomization.
  */
 export async function readFluxBootstrap(
-  gitOps: GitOpsWithSite,
+  gitOps: GitOpsModel,
   { directory, path }: { directory: string; path: string },
   secrets: StackSecrets,
   programs: TreePrograms,
@@ -218,7 +214,7 @@ function lackFaults(
 function objectFaults(
   object: BootstrapObject,
   all: readonly BootstrapObject[],
-  gitOps: GitOpsWithSite,
+  gitOps: GitOpsModel,
 ): TreeFault[] {
   const first = all.find((one) => isSame(one, object));
   if (first !== undefined && first !== object) {

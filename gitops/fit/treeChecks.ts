@@ -1,12 +1,10 @@
 /** The further checks of a tree that temporary clusters apply. A permanent stack has none. */
 import type { SiteKind } from "../../site/traits";
 import { findCommonFixedAddress, findCommonPoolBlock } from "./services/copies";
-import { sharedStorageFaults } from "./sharedStorage";
 
 interface TreeChecks {
   fixedAddressIssue: typeof findCommonFixedAddress;
   poolBlockIssue: typeof findCommonPoolBlock;
-  storageFaults: typeof sharedStorageFaults;
 }
 
 export function treeChecks(site: SiteKind | undefined): TreeChecks {
@@ -14,12 +12,10 @@ export function treeChecks(site: SiteKind | undefined): TreeChecks {
     return {
       fixedAddressIssue: () => undefined,
       poolBlockIssue: () => undefined,
-      storageFaults: () => Promise.resolve([]),
     };
   }
   return {
     fixedAddressIssue: findCommonFixedAddress,
     poolBlockIssue: findCommonPoolBlock,
-    storageFaults: sharedStorageFaults,
   };
 }

@@ -9,7 +9,7 @@ import { randomBytes } from "node:crypto";
 import { z } from "zod";
 import { sha256 } from "../../base/hash";
 import { cancelledError, pause } from "../../base/wait";
-import { LOCK_MARKER } from "../../contract/copies";
+import { LOCK_MARKER } from "../../contract/lockStacks";
 import { fromJson } from "../../contract/json";
 import type { CopyStackBackend } from "./backend";
 

@@ -1,10 +1,10 @@
 /** The only place that asks Pulumi which stack is selected. */
 import { siteFilesByStack, stacksWithSettings } from "../../base/stackFiles";
 import { pulumiProjectCommand } from "../../contract/commands";
-import { isLockOrMarker } from "../../contract/copies";
+import { isLockOrMarker } from "../../contract/lockStacks";
 import { unlessThrown } from "../../contract/errors";
 import { list } from "../../contract/plural";
-import { findStackSiteFile } from "../../site/stack";
+import { findStackSiteFile, ownsSiteFile } from "../../site/stack";
 import { setAdviceTarget } from "../terminal/advice";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import { requirePulumiProject, bareStackName } from "../terminal/target";
@@ -63,16 +63,16 @@ const withoutDefaultOrganization = (stack: string): string =>
   stack.replace(/^organization\/[^/]+\//, "");
 
 /**
- * The one stack that the backend and the repository know, apart from its copies. A stack with
+ * The one stack that the backend and the repository know, apart from derived ones. A stack with
  * settings counts also if this backend lacks it, because the user may mean that one.
  */
 function onlyStack(directory: string, ofBackend: readonly string[]): string {
   const names = new Set(ofBackend.map(bareStackName));
   const known = [...ofBackend, ...stacksWithSettings(directory).filter((one) => !names.has(one))];
   const all = known.length > 0 ? known : [...siteFilesByStack(directory).keys()];
-  const isCopy = (stack: string): boolean =>
-    unlessThrown(() => findStackSiteFile(directory, bareStackName(stack)).copy) !== undefined;
-  const stacks = all.filter((stack) => !isCopy(stack)).sort();
+  const isDerived = (stack: string): boolean =>
+    unlessThrown(() => ownsSiteFile(findStackSiteFile(directory, bareStackName(stack)))) === false;
+  const stacks = all.filter((stack) => !isDerived(stack)).sort();
   const [only] = stacks;
   if (only !== undefined && stacks.length === 1) return only;
   throw new CliError(

@@ -5,10 +5,10 @@ import { FORGOTTEN_HOST_REMEDY } from "../../base/remedies";
 import { plural } from "../../contract/plural";
 import { SiteError, formatSiteIssue } from "../../site/parse/issues";
 import type { StackSite } from "../../site/stack";
+import { deployedModels } from "../../site/stack";
 import { siteTraits } from "../../site/traits";
 import { resolveStack } from "../pulumi/selection";
 import {
-  deployedModels,
   evaluateFlake,
   siteFromArg,
   readWholeSite,

@@ -13,9 +13,11 @@ import {
   toResticCredentials,
 } from "../../contract/backups";
 import { ownCommand } from "../../contract/commands";
+import { isRecoverable } from "../../contract/lifetime";
 import { findK8upFiles } from "../../site/gitops/backups";
 import type { SiteModel } from "../../site/model";
 import { stackRepository } from "../../site/stack";
+import { siteTraits } from "../../site/traits";
 import { stackSecrets } from "../pulumi/config";
 import { isResource, selectResources } from "../pulumi/resources";
 import { CliError, EXIT } from "../terminal/errors";
@@ -99,11 +101,11 @@ export async function findStackBucket(
   return undefined;
 }
 
-/** The repository of a temporary cluster is named after its CA, which only the state has. */
-export function findTemporaryBucket({ resources }: StackState): BucketAccess | undefined {
+/** An unrecoverable cluster names its repository after its CA, which only the state has. */
+export function findRecordedBucket({ resources }: StackState): BucketAccess | undefined {
   const backups = withRevealedSecrets(resources.filter((one) => isResource(one, "Backups")));
   const inputs = selectResources(backups, "Backups")[0]?.inputs;
-  const repository = inputs?.isTemporary ? inputs.repository : undefined;
+  const repository = isRecoverable(inputs) ? undefined : inputs?.repository;
   if (inputs === undefined || repository === undefined) return undefined;
   return { repository, credentials: toResticCredentials(repository, inputs, inputs) };
 }
@@ -113,8 +115,7 @@ export async function readBucketAccess({
   model,
   flags,
 }: Pick<BucketSite, "model" | "flags">): Promise<BucketAccess | undefined> {
-  // A temporary cluster is made anew, and never recovered.
-  if (model.copies !== undefined) return undefined;
+  if (!siteTraits(model).isRecoverable) return undefined;
   const bucket = model.cluster?.backup?.bucket;
   if (bucket === undefined && findK8upFiles(model.gitOps)) {
     throw new CliError(BUCKET_IN_TREE, EXIT.failed, MOVE_BUCKET_REMEDY);

@@ -11,7 +11,7 @@ import { isResource, resourceToken, selectResources } from "../pulumi/resources"
 import { CliError, EXIT } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { findStackBucket, findTemporaryBucket } from "./bucket";
+import { findStackBucket, findRecordedBucket } from "./bucket";
 import { withRevealedSecrets } from "./stack";
 import type { StackHosts } from "./stackHosts";
 import { withStackHosts } from "./state";
@@ -40,7 +40,7 @@ export function withStackCluster<T>(
   const withContext = (stackHosts: StackHosts, state: StackState): Promise<T> => {
     const cluster = openStackCluster(terminal, stackHosts, state);
     const readBucket = async () =>
-      findTemporaryBucket(state) ?? findStackBucket(terminal, flags, state);
+      findRecordedBucket(state) ?? findStackBucket(terminal, flags, state);
     return work({ ...cluster, context: { ...cluster.context, readBucket } });
   };
   return withStackHosts(terminal, flags, withContext, "hosts and cluster");

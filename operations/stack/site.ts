@@ -5,16 +5,14 @@ import { parseProviderConfig } from "../../base/parseConfig";
 import { NoSiteFile, nearestProject } from "../../base/project";
 import { siteFilesByStack } from "../../base/stackFiles";
 import { providerHostsJson } from "../../components/providerInputs";
-import { parseCopyStackName } from "../../contract/copies";
 import { unlessThrown } from "../../contract/errors";
 import { evaluateSite } from "../../evaluation/evaluate";
 import type { FlakeOutput } from "../../evaluation/evaluate";
 import { runDirectly } from "../../evaluation/nix";
-import { hasCopiesKey } from "../../site/load";
 import type { LoadedSite } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError, formatSiteIssue } from "../../site/parse/issues";
-import { loadStackSite, findStackSiteFile } from "../../site/stack";
+import { loadStackSite, findStackSiteFile, isPatternFile, patternStackOf } from "../../site/stack";
 import type { StackSite } from "../../site/stack";
 import { readStackConfig, readConfigValue } from "../pulumi/config";
 import { CliError, EXIT } from "../terminal/errors";
@@ -43,10 +41,10 @@ export async function siteFile(
   const remedy = "To check a file without its stack: --site FILE";
   const stated = readStackConfig(flags, { remedy }).then((config) => config.get("site")?.value);
   const path = await stated.catch((error: unknown) => {
-    // A site with copies needs no stack of its own, and a free copy has none.
+    // The site of several stacks needs no stack of its own, and they need not exist yet.
     const files = siteFilesByStack(directory);
-    const file = files.get(name) ?? files.get(parseCopyStackName(name)?.of ?? name);
-    if (file !== undefined && hasCopiesKey(file) !== false) return file;
+    const file = files.get(name) ?? files.get(patternStackOf(name));
+    if (file !== undefined && isPatternFile(file) !== false) return file;
     if (withoutState === undefined) throw error;
     withoutState(error);
     return file;
@@ -69,10 +67,6 @@ export const loadSiteModel = async (terminal: Terminal, flags: StackFlags): Prom
 
 export const readSiteQuietly = (terminal: Terminal, flags: StackFlags): Promise<SiteModel> =>
   loadSiteModel({ ...terminal, note: () => undefined }, flags);
-
-/** The models that the stack stands for: all copies for dev, and otherwise one. */
-export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
-  model.copy === undefined && copies.length > 0 ? copies : [model];
 
 /**
  * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and

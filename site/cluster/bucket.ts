@@ -49,7 +49,7 @@ const FINGERPRINT_DIGITS = 16;
  * another, so `site.dev-2` would pass the backups on. Each holder gets a new cluster, so the start
  * of its CA's fingerprint follows: `site.dev-2.9f86d081884c7d65`.
  */
-export function withCopyFingerprint(ofStack: string, caFingerprint = ""): string {
+export function withClusterFingerprint(ofStack: string, caFingerprint = ""): string {
   const digits = caFingerprint.replaceAll(":", "").toLowerCase().slice(0, FINGERPRINT_DIGITS);
   return `${ofStack}.${digits || "new"}`;
 }

@@ -150,7 +150,7 @@ export function isHiddenByNat(
 
 /** Warns if the endpoint is in a nat network, where only the hypervisor reaches it. */
 export function natEndpointWarnings(
-  { hypervisors, copies }: SiteDraft,
+  { hypervisors, origin: { stacks } }: SiteDraft,
   { endpoint, origin: { controllers } }: ClusterDraft,
 ): Issue[] {
   const { path, value = "" } = endpoint;
@@ -163,9 +163,9 @@ export function natEndpointWarnings(
   const allowFrom = named.allowFrom.value ?? [];
   if (!isHiddenByNat(value, { cidrs, gateways: named.gateways, allowFrom })) return [];
   const what = `only ${first.hypervisor.value} reaches the API at ${value}, behind NAT`;
-  const remedy = copies
-    ? `route a VPN there, and add its addresses to networks.${named.name}.allowFrom`
-    : `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +
-      (endpoint.isStated ? ", and remove this key" : "");
+  const remedy = stacks.canForwardPorts
+    ? `add { port: ${API_PORT}, to: ${first.name} } to networks.${named.name}.forward` +
+      (endpoint.isStated ? ", and remove this key" : "")
+    : `route a VPN there, and add its addresses to networks.${named.name}.allowFrom`;
   return [{ path, code: "endpoint", what, remedy }];
 }

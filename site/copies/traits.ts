@@ -1,8 +1,12 @@
 /** The traits of a site with `copies`, and of each of its temporary clusters. Pure. */
 import { z } from "zod";
 import { ownCommand, ownProjectCommand, pulumiCommand } from "../../contract/commands";
+import type { SiteModel } from "../model";
 import type { Issue } from "../parse/issues";
-import type { SiteKind, SiteTraits } from "../traits";
+import type { SiteTraits } from "../traitTypes";
+
+/** The keys of a model from which its traits follow. */
+export type SiteKind = Pick<SiteModel, "copy" | "copies">;
 
 export function temporaryTraits({ copy, copies }: SiteKind): SiteTraits {
   const isPattern = copy === undefined;

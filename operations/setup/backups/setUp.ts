@@ -1,6 +1,7 @@
 /** `pulumi-microvm backup setup`: from an address to backups that are made and checked. */
 import { isAbortError } from "../../../base/process";
 import { ownCommand } from "../../../contract/commands";
+import { siteTraits } from "../../../site/traits";
 import { backUpEverything } from "../../backups/all";
 import { claimsCheckCommand } from "../../backups/claims/command";
 import { upCommand } from "../../deploy/up";
@@ -39,8 +40,9 @@ export async function backupSetUpCommand(
   const hasBackups = site.cluster?.backup?.bucket !== undefined || plan.isMove;
   if (deploy || !hasBackups) refuseTrivialPassphrase(flags);
   checkBackupSiteKeys(stackSite.file, plan.keys);
-  // A site with copies has no cluster of its own. Each copy gets backups with its next `copy up`.
-  const deploys = deploy && site.copies === undefined;
+  // Otherwise, the stack has no cluster, and those of its site get backups when they next come up.
+  const { isRecoverable } = siteTraits(site);
+  const deploys = deploy && isRecoverable;
   if (deploys) await provideRepositories(terminal, { ...flags, yes }, plan);
   else await tryBucket(terminal, plan);
 
@@ -49,7 +51,7 @@ export async function backupSetUpCommand(
   await removeK8upFromTree(terminal, stackSite, site);
   if (!deploys) {
     terminal.print(describeFilesToCommit(stackSite.file, flags));
-    if (site.copies === undefined) terminal.print(`To deploy them: ${ownCommand("backup setup")}`);
+    if (isRecoverable) terminal.print(`To deploy them: ${ownCommand("backup setup")}`);
     return EXIT.done;
   }
 

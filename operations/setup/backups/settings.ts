@@ -21,6 +21,7 @@ import {
 import type { BackupSiteKeys, SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import type { StackSite } from "../../../site/stack";
+import { siteTraits } from "../../../site/traits";
 import { setStackSecret, stackSecrets } from "../../pulumi/config";
 import { noClusterError } from "../../stack/cluster";
 import { failUsage } from "../../terminal/errors";
@@ -95,7 +96,7 @@ export async function planBackupSetUp(
     lacksSitePassphrase:
       !readStackSettings(flags).hasPassphrase &&
       !config.has(SITE_PASSPHRASE_SECRET) &&
-      !site.copies,
+      siteTraits(site).isRecoverable,
     isMove: former !== undefined,
   };
 }
@@ -158,18 +159,19 @@ function withoutForeignLogin(
 }
 
 /** Flux may have the key of an encrypted tree in another way. The stack's would replace that. */
-export async function makeAgeKey({ gitOps, copies }: SiteModel): Promise<string | undefined> {
+export async function makeAgeKey(site: SiteModel): Promise<string | undefined> {
+  const { gitOps } = site;
+  if (!siteTraits(site).isRecoverable) return undefined;
   const mayHaveKey = gitOps?.tree
     ? (await tryGit(gitOps.tree.directory, "grep", "-lF", "ENC[AES256_GCM")) !== undefined
     : gitOps?.flux !== undefined;
-  return mayHaveKey || copies ? undefined : formatAgeIdentity(randomBytes(32));
+  return mayHaveKey ? undefined : formatAgeIdentity(randomBytes(32));
 }
 
 /** With the stack's key among the recipients, the passphrase opens the cluster's backups. */
-function chooseRecipients({ cluster, copies }: SiteModel, ageKey = ""): BackupSiteKeys {
-  // The cluster of a copy gets no backups.
-  if (copies !== undefined) return {};
-  const present = cluster?.backup?.recipients ?? [];
+function chooseRecipients(site: SiteModel, ageKey = ""): BackupSiteKeys {
+  if (!siteTraits(site).isRecoverable) return {};
+  const present = site.cluster?.backup?.recipients ?? [];
   const recipients = [...new Set([...present, ...ageRecipientsOf(ageKey)])];
   if (recipients.length === 0) {
     failUsage(
@@ -178,6 +180,7 @@ function chooseRecipients({ cluster, copies }: SiteModel, ageKey = ""): BackupSi
         pulumiCommand("config set", "--secret ageKey <KEY_FILE"),
     );
   }
-  const isStated = cluster?.backup?.bucket !== undefined && recipients.length === present.length;
+  const isStated =
+    site.cluster?.backup?.bucket !== undefined && recipients.length === present.length;
   return isStated ? {} : { recipients };
 }

@@ -4,11 +4,9 @@ import { relative } from "node:path";
 import { isSiteModule } from "../../../base/project";
 import { siteFilesByStack } from "../../../base/stackFiles";
 import { decodeUtfText } from "../../../base/utfText";
-import { parseCopyStackName, copyStackName } from "../../../contract/copies";
 import { unlessThrown } from "../../../contract/errors";
-import { hasCopiesKey } from "../../../site/load";
 import type { SiteModel } from "../../../site/model";
-import { tryLoadSites } from "../../../site/stack";
+import { isPatternFile, patternStackOf, stackOfModel, tryLoadSites } from "../../../site/stack";
 import { siteModuleAsYaml } from "./siteModule";
 
 export interface OtherSiteFile {
@@ -21,14 +19,15 @@ export interface OtherSiteFile {
   model: SiteModel | undefined;
 }
 
-/** Reads the sites of all stacks but `own`. A site with `copies` has an entry for each copy. */
+/** Reads the sites of all stacks but `own`. A site of several stacks has an entry for each. */
 export function readOtherSites(directory: string, own: string): OtherSiteFile[] {
   const files = [...siteFilesByStack(directory)];
-  // The settings of a copy may name the file of its site too.
+  // The settings of such a stack may name the file of its site too.
   const sites = files.filter(
     ([stack, file]) =>
       !files.some(
-        ([of, same]) => of === parseCopyStackName(stack)?.of && same === file && hasCopiesKey(file),
+        ([of, same]) =>
+          of !== stack && of === patternStackOf(stack) && same === file && isPatternFile(file),
       ),
   );
   return [...new Map(sites.map(([stack, file]) => [file, stack]))]
@@ -38,7 +37,7 @@ export function readOtherSites(directory: string, own: string): OtherSiteFile[] 
       const site = { file, path: relative(directory, file), text: readSiteText(file) };
       return (models ?? [undefined]).map((model) => ({
         ...site,
-        stack: model?.copy === undefined ? stack : copyStackName(model.copy),
+        stack: stackOfModel(stack, model),
         model,
       }));
     });

@@ -5,6 +5,7 @@
 import { ProviderError } from "../../../base/errors";
 import { goneHostRemedy } from "../../../base/remedies";
 import { CLUSTER_REPOSITORY_END } from "../../../contract/backups";
+import { isRecoverable } from "../../../contract/lifetime";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import { listBackups } from "../../../observation/backups";
 import type { Context } from "../../lifecycle/resource";
@@ -19,8 +20,8 @@ interface NewestBackup {
 
 /** Throws if there are backups and no consent, or if a place of backups cannot be read. */
 export async function requireConsentToNewCluster(context: Context, wanted: Inputs): Promise<void> {
-  // `recover` has searched the backups itself. A temporary cluster is never recovered.
-  if (context.run?.isRecovery || context.pool.config.cluster?.isTemporary === true) return;
+  // `recover` has searched the backups itself.
+  if (context.run?.isRecovery || !isRecoverable(context.pool.config.cluster)) return;
   const places = await Promise.all([findOnHosts(context, wanted), findInBucket(context, wanted)]);
   const found = places.flat();
   if (found[0] === undefined) return;

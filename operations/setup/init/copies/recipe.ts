@@ -8,7 +8,7 @@ import type { SiteModel } from "../../../../site/model";
 import { numbersUpTo } from "../../../../site/vm/count";
 import { imageCacheProposal } from "../imageCache";
 import { indentLines } from "../indent";
-import type { RecipeSteps, SiteRecipe } from "../recipe";
+import type { RecipeSteps, SiteRecipe } from "../recipeTypes";
 import { FEW_SERVICE_ADDRESSES } from "../serviceRange";
 
 /** The comments of a new site file, by key. */
