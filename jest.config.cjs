@@ -2,7 +2,7 @@
  * Unit and gRPC tests require only Node, and those of inventories Python, for Ansible.
  * tests/kube runs an API server of the lab's cache.
  * tests/nix requires `nix`, and tests/ssh the sshd of the lab's Debian root.
- * tests/lab requires the lab, which installs Nix (lab/run).
+ * tests/lab requires the lab, which installs Nix (dev/lab/run).
  */
 const { env } = process;
 const newest = env.PULUMI_MICROVM_LAB_NEWEST ?? "<rootDir>";
@@ -15,7 +15,7 @@ const transform = {
 };
 /** TypeScript requires the ending of the compiled file in `import()`. */
 const withoutEnding = {
-  "^((?:\\.\\.?/)+(?:operations|backups|namesakes|stack)/[\\w/]+)\\.js$": "$1",
+  "^((?:\\.\\.?/)+(?:commands|backups|recovery|pvcs|temporaryClusters|stack)/[\\w/]+)\\.js$": "$1",
   "^(\\.\\.?/(?:completion|pluginVersion|secrets|tree))\\.js$": "$1",
 };
 /**
@@ -70,7 +70,7 @@ const newestSdk = {
 const sharesCode = { runtime: "<rootDir>/tests/runtime.cjs", sandboxInjectedGlobals: [] };
 module.exports = {
   testSequencer: "<rootDir>/tests/sequencer.mjs",
-  // A soak run records what passes: lab/suites/soakRecord.ts.
+  // A soak run records what passes: dev/lab/suites/soakRecord.ts.
   ...(env.SOAK_RECORD && { reporters: ["default", "<rootDir>/tests/soak/reporter.mjs"] }),
   // The default of 5 s is too short on a busy machine.
   testTimeout: 180_000,

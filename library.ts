@@ -3,6 +3,6 @@
  * adds an exit hook: docs/design.md#pulumis-internals. The build replaces components/index.js by a
  * bundle, which loads faster.
  */
-import "./base/compileCache";
+import "./src/base/compileCache";
 
 export * from "./components";

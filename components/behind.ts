@@ -4,18 +4,18 @@
  * removes something.
  */
 import { resolve } from "node:path";
-import { parseUrn } from "../base/urn";
-import { findNewerFluxCommit } from "../clients/flux/followed";
-import { findNewerCommit, readCheckoutHead, staleCheckoutRefusal } from "../clients/git/behind";
-import type { CheckoutHead, NewerCommit, SitePaths } from "../clients/git/behind";
-import { KubeRestClient } from "../clients/kube/objectClient";
-import { withRemedyBelow } from "../contract/faults";
-import { stopsApi } from "../contract/stoppedCluster";
-import { mapAt, textAt } from "../gitops/tree/json";
-import { isKustomization, isSame, kubeKey } from "../gitops/tree/objects";
-import { CLUSTER_SECRETS, SETTINGS_MAP } from "../gitops/tree/pulumiObjects";
-import type { SiteModel } from "../site/model";
-import { siteTraits } from "../site/traits";
+import { parseUrn } from "../src/base/urn";
+import { findNewerFluxCommit } from "../src/clients/flux/followed";
+import { findNewerCommit, readCheckoutHead, staleCheckoutRefusal } from "../src/clients/git/behind";
+import type { CheckoutHead, NewerCommit, SitePaths } from "../src/clients/git/behind";
+import { KubeRestClient } from "../src/clients/kube/objectClient";
+import { withRemedyBelow } from "../src/contract/faults";
+import { stopsApi } from "../src/contract/stoppedCluster";
+import { mapAt, textAt } from "../src/gitops/tree/json";
+import { isKustomization, isSame, kubeKey } from "../src/gitops/tree/objects";
+import { CLUSTER_SECRETS, SETTINGS_MAP } from "../src/gitops/tree/pulumiObjects";
+import type { SiteModel } from "../src/site/model";
+import { siteTraits } from "../src/site/traits";
 import { kubeApiViaProvider } from "./gitops/clusterAccess";
 import type { SiteGitOps } from "./gitops/gitOps";
 import { loadedSiteFile } from "./project/project";

@@ -3,22 +3,22 @@
  * follow: controllers, then workers. The provider decides when each one changes. A destroy ends the
  * whole cluster, so members do not leave it one by one.
  */
-import { isController, isWorker, formatTaint } from "../contract/names";
+import { isController, isWorker, formatTaint } from "../src/contract/names";
 import * as pulumi from "./sdk/pulumi";
-import type { ClusterModel, VmModel } from "../site/model";
-import { nodeLabels } from "../site/vm/nodeLabels";
-import { endAfterMachinesIfAsked } from "./machinesOnly";
+import type { ClusterModel, VmModel } from "../src/site/model";
+import { nodeLabels } from "../src/site/vm/nodeLabels";
+import { endAfterMachinesIfAsked } from "../src/recovery/components/machinesOnly";
 import { k0sDataVolumes, withFingerprintColons } from "./providerInputs";
 import type { MicroVm } from "./microVm";
 import { dependencyOrFail, ifRegistered } from "./sdk/registration";
 import { K0sCluster, K0sNode } from "./resources";
 import type { K0sMember, PlannedMember } from "./resources";
-import type { FlakeOutput } from "../evaluation/evaluate";
+import type { FlakeOutput } from "../src/evaluation/evaluate";
 import type { HypervisorHost } from "./hypervisorHost";
 import { renameAliases } from "./sdk/options";
 import { buildVmInputs } from "./vmInputs";
-import { requireSystem } from "../evaluation/evaluate";
-import { COMPONENT_PREFIX } from "../contract/components";
+import { requireSystem } from "../src/evaluation/evaluate";
+import { COMPONENT_PREFIX } from "../src/contract/components";
 
 /**
  * The stack output `cluster`. If the cluster has failed in this run, it contains only the values of

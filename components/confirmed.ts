@@ -5,17 +5,17 @@
  */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { readConfirmation } from "../base/confirmation";
-import { REPEAT_REMEDY } from "../base/errors";
-import { tryReadFile } from "../base/files";
-import { sha256 } from "../base/hash";
-import { parseUrn } from "../base/urn";
-import { sortJsonKeys } from "../contract/json";
-import { formatNoticeLine } from "../base/log";
-import { NOTICES_FILE_ENV } from "../contract/notices";
-import type { ProviderNotice } from "../contract/notices";
-import { shortList } from "../contract/plural";
-import type { FlakeOutput } from "../evaluation/evaluate";
+import { readConfirmation } from "../src/base/confirmation";
+import { REPEAT_REMEDY } from "../src/base/errors";
+import { tryReadFile } from "../src/base/files";
+import { sha256 } from "../src/base/hash";
+import { parseUrn } from "../src/base/urn";
+import { sortJsonKeys } from "../src/contract/json";
+import { formatNoticeLine } from "../src/base/log";
+import { NOTICES_FILE_ENV } from "../src/contract/notices";
+import type { ProviderNotice } from "../src/contract/notices";
+import { shortList } from "../src/contract/plural";
+import type { FlakeOutput } from "../src/evaluation/evaluate";
 import { loadedProgramFiles } from "./programFiles";
 import { stateUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";

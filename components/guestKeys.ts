@@ -1,7 +1,7 @@
 /** The SSH host keys of guests as secrets: docs/operations.md#a-key-for-sops-nix-and-agenix. */
-import { ownCommand, pulumiCommand } from "../contract/commands";
-import { GuestHostKey, KEY_FORMAT, guestKeySecretName } from "../contract/guestKey";
-import type { SiteModel } from "../site/model";
+import { ownCommand, pulumiCommand } from "../src/contract/commands";
+import { GuestHostKey, KEY_FORMAT, guestKeySecretName } from "../src/contract/guestKey";
+import type { SiteModel } from "../src/site/model";
 import * as pulumi from "./sdk/pulumi";
 
 /** The secret of each VM that has one. Throws a RunError if one is not a key. */

@@ -3,17 +3,17 @@
  * reboot comes last if members of the cluster run there.
  */
 import { hostLinks, hostCapacityInputs } from "./vmInputs";
-import type { HostCheckResult } from "../contract/resources/hypervisor";
-import type { SystemAccess } from "../contract/resources/systemAccess";
+import type { HostCheckResult } from "../src/contract/resources/hypervisor";
+import type { SystemAccess } from "../src/contract/resources/systemAccess";
 import * as pulumi from "./sdk/pulumi";
-import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../site/model";
-import type { HypervisorSystem } from "../evaluation/evaluate";
+import type { HypervisorModel, SshEndpoint, SystemModel, VmModel } from "../src/site/model";
+import type { HypervisorSystem } from "../src/evaluation/evaluate";
 import type { StackLifetimeInputs } from "./lifetime";
 import { renameAliases } from "./sdk/options";
 import { dependencyOrFail, ifRegistered, refuseInlineProgram } from "./sdk/registration";
 import { Hypervisor, HypervisorReboot, NixosSystem } from "./resources";
-import { perHostCheck } from "../contract/names";
-import { COMPONENT_PREFIX } from "../contract/components";
+import { perHostCheck } from "../src/contract/names";
+import { COMPONENT_PREFIX } from "../src/contract/components";
 
 export interface HypervisorHostArgs {
   /** Its entry of the model. */

@@ -2,14 +2,14 @@
 import "./sdk/diagnostics";
 import "./sdk/promiseTraces";
 
-export { defineSite } from "../site/module/define";
-export type * from "../site/module/definition";
+export { defineSite } from "../src/site/module/define";
+export type * from "../src/site/module/definition";
 
 export { run, siteArgs } from "./program";
 export { loadSite, projectDirectory } from "./project/project";
 export { withStackMacs } from "./macs";
 export { evaluateForPulumi as evaluateSite } from "./inputs";
-export type { FlakeOutput, HypervisorSystem, Machine } from "../evaluation/evaluate";
+export type { FlakeOutput, HypervisorSystem, Machine } from "../src/evaluation/evaluate";
 
 export { Site, providerArgs } from "./site";
 export type { SiteArgs } from "./site";
@@ -45,8 +45,8 @@ export type {
   ProviderArgs,
   VolumeArgs,
 } from "./resources";
-export type { VmWants } from "../contract/resources/vm";
+export type { VmWants } from "../src/contract/resources/vm";
 export { Seed } from "./gitops/resources";
 export type { SeedArgs } from "./gitops/resources";
-export type { SeedGate } from "../contract/resources/seed";
-export type * from "../site/model";
+export type { SeedGate } from "../src/contract/resources/seed";
+export type * from "../src/site/model";

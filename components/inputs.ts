@@ -1,12 +1,12 @@
 /** Connects the evaluation of the flake to Pulumi's engine. */
 import type * as localRun from "@pulumi/command/local/run";
-import { explainFullDisk } from "../base/fullDisk";
-import { InputError } from "../contract/errors";
-import * as evaluation from "../evaluation/evaluate";
-import { runDirectly } from "../evaluation/nix";
-import type { RunShell } from "../evaluation/nix";
-import type { EvaluationReporter } from "../evaluation/report";
-import type { SiteModel } from "../site/model";
+import { explainFullDisk } from "../src/base/fullDisk";
+import { InputError } from "../src/contract/errors";
+import * as evaluation from "../src/evaluation/evaluate";
+import { runDirectly } from "../src/evaluation/nix";
+import type { RunShell } from "../src/evaluation/nix";
+import type { EvaluationReporter } from "../src/evaluation/report";
+import type { SiteModel } from "../src/site/model";
 import { finishProgramMessage } from "./sdk/messages";
 import { loadPluginSdk } from "./sdk/pluginSdk";
 import * as pulumi from "./sdk/pulumi";

@@ -1,11 +1,11 @@
 /** The inputs of `Hypervisor` that say how long the stack and its data last. */
-import { sha256 } from "../base/hash";
-import { printable } from "../base/printable";
-import { readRunSettings } from "../base/runSettings";
-import type { Inputs } from "../contract/resources/hypervisor";
-import type { RunSettings } from "../contract/runSettings";
-import type { SiteModel, VmModel } from "../site/model";
-import { listSparedVms } from "../site/protection";
+import { sha256 } from "../src/base/hash";
+import { printable } from "../src/base/printable";
+import { readRunSettings } from "../src/base/runSettings";
+import type { Inputs } from "../src/contract/resources/hypervisor";
+import type { RunSettings } from "../src/contract/runSettings";
+import type { SiteModel, VmModel } from "../src/site/model";
+import { listSparedVms } from "../src/site/protection";
 
 type LeaseFields = Pick<Inputs, "leaseHolderSha256" | "leaseExpires">;
 export type StackLifetimeInputs = Pick<Inputs, "erase" | "copyOf" | "lease"> & LeaseFields;

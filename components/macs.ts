@@ -10,9 +10,9 @@
  * from CI.
  */
 import { z } from "zod";
-import type { SiteModel } from "../site/model";
-import type { Issue } from "../site/parse/issues";
-import { deriveMacs } from "../site/vm/macs";
+import type { SiteModel } from "../src/site/model";
+import type { Issue } from "../src/site/parse/issues";
+import { deriveMacs } from "../src/site/vm/macs";
 import { siteIssuesError } from "./project/project";
 import { requireSameStackKind } from "./project/stackKind";
 import { lastStateResources, readLastStackState } from "./sdk/lastState";

@@ -2,10 +2,10 @@
  * A VM of the site, in two phases: the constructor registers its volumes and its closure,
  * `register` the VM itself.
  */
-import { volumeId } from "../contract/names";
+import { volumeId } from "../src/contract/names";
 import * as pulumi from "./sdk/pulumi";
-import type { VolumeModel } from "../site/model";
-import { COMPONENT_PREFIX } from "../contract/components";
+import type { VolumeModel } from "../src/site/model";
+import { COMPONENT_PREFIX } from "../src/contract/components";
 import type { HypervisorHost } from "./hypervisorHost";
 import { renameAliases, importOptions, protectOption, timeoutOptions } from "./sdk/options";
 import { dependencyOrFail, ifRegistered } from "./sdk/registration";

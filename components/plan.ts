@@ -2,13 +2,13 @@
  * Prints the plan in one block at the end of a plain `pulumi preview`. Our own commands print it
  * from the same notices, so their runs get no block.
  */
-import { errorText } from "../contract/errors";
-import type { FluxPlan } from "../contract/fluxPlan";
-import { fluxDataLossLines } from "../contract/fluxPlanText";
-import { NOTICES_FILE_ENV } from "../contract/notices";
-import { READ_PLAN_TOKEN, providerPlanSchema } from "../contract/readPlan";
-import type { ProviderPlan } from "../contract/readPlan";
-import { textAt } from "../gitops/tree/json";
+import { errorText } from "../src/contract/errors";
+import type { FluxPlan } from "../src/contract/fluxPlan";
+import { fluxDataLossLines } from "../src/contract/fluxPlanText";
+import { NOTICES_FILE_ENV } from "../src/contract/notices";
+import { READ_PLAN_TOKEN, providerPlanSchema } from "../src/contract/readPlan";
+import type { ProviderPlan } from "../src/contract/readPlan";
+import { textAt } from "../src/gitops/tree/json";
 import { buildPlanBlock } from "./planBlock";
 import { askEngine, unwrapPulumiSecrets } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";

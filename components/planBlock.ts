@@ -8,17 +8,17 @@
  *     Flux makes these changes after the push:
  *       ...
  */
-import { printable } from "../base/printable";
-import { parseUrn } from "../base/urn";
-import type { FluxPlan } from "../contract/fluxPlan";
-import { fluxDataLossLines, fluxPlanLines } from "../contract/fluxPlanText";
-import { readNotices } from "../contract/notices";
-import type { ClusterStep, Notice } from "../contract/notices";
-import { mergeOutages } from "../contract/outages";
-import { plannedEffectLines } from "../contract/planLines";
-import type { MachineLine, PlanStyle } from "../contract/planLines";
-import type { ProviderPlan } from "../contract/readPlan";
-import type { ResourceType } from "../contract/resources";
+import { printable } from "../src/base/printable";
+import { parseUrn } from "../src/base/urn";
+import type { FluxPlan } from "../src/contract/fluxPlan";
+import { fluxDataLossLines, fluxPlanLines } from "../src/contract/fluxPlanText";
+import { readNotices } from "../src/contract/notices";
+import type { ClusterStep, Notice } from "../src/contract/notices";
+import { mergeOutages } from "../src/contract/outages";
+import { plannedEffectLines } from "../src/contract/planLines";
+import type { MachineLine, PlanStyle } from "../src/contract/planLines";
+import type { ProviderPlan } from "../src/contract/readPlan";
+import type { ResourceType } from "../src/contract/resources";
 
 export interface PlanBlock {
   /** The data that Flux deletes or releases. These lines come first. */

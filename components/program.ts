@@ -10,11 +10,11 @@
  * - Secrets of the add-ons: components/gitops/siteGitOps.ts.
  */
 import { join } from "node:path";
-import { shellWord } from "../base/shell";
+import { shellWord } from "../src/base/shell";
 import * as pulumi from "./sdk/pulumi";
 import { bindToPlan, readProgramSources } from "./confirmed";
 import { evaluateForPulumi, rethrowForPulumi } from "./inputs";
-import { withStackRecipients } from "./backups";
+import { withStackRecipients } from "../src/backups/components/backups";
 import { readGuestKeySecrets, warnOfStrayGuestKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { findLargeLinkedTrees } from "./project/links";
@@ -25,7 +25,7 @@ import { withOnlyOwnOutputs } from "./sdk/managed";
 import { Site, siteOutputs } from "./site";
 import type { SiteArgs, SiteOutputs } from "./site";
 import type { SiteGitOps } from "./gitops/gitOps";
-import type { SiteModel } from "../site/model";
+import type { SiteModel } from "../src/site/model";
 
 /**
  * The arguments for the Site of the stack, or of the site file at `file`, relative to the project.

@@ -4,7 +4,7 @@ import { createRequire } from "node:module";
 import { join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { types } from "node:util";
-import { tryReadFile } from "../base/files";
+import { tryReadFile } from "../src/base/files";
 
 const OUTSIDE = ["..", "node_modules"];
 

@@ -1,11 +1,11 @@
 /** The provider's configuration for a site. Pure, so that the CLI needs no SDK for it. */
-import { recoverabilityInput } from "../contract/lifetime";
-import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../contract/names";
-import type { ClusterConfig, HostConfig } from "../contract/resources/config";
-import { clusterBackupRecipients } from "../site/cluster/recipients";
-import { giteaClaimInSite } from "../site/gitops/giteaClaim";
-import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
-import { siteTraits } from "../site/traits";
+import { recoverabilityInput } from "../src/contract/lifetime";
+import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../src/contract/names";
+import type { ClusterConfig, HostConfig } from "../src/contract/resources/config";
+import { clusterBackupRecipients } from "../src/backups/site/recipients";
+import { giteaClaimInSite } from "../src/pvcs/site/giteaPvc";
+import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
+import { siteTraits } from "../src/site/traits";
 
 /** The input `hosts` of the provider, as JSON. */
 export function providerHostsJson(hypervisors: HypervisorModel[]): string {

@@ -3,10 +3,10 @@
  * contract/resources declares and describes their inputs and outputs, and provider/resources has
  * their behavior.
  */
-import type { HostCheckMode } from "../contract/names";
-import type { ResourceInputs } from "../contract/resources";
-import type { ProviderConfig } from "../contract/resources/config";
-import type { InputDescriptions } from "../contract/resources/generated";
+import type { HostCheckMode } from "../src/contract/names";
+import type { ResourceInputs } from "../src/contract/resources";
+import type { ProviderConfig } from "../src/contract/resources/config";
+import type { InputDescriptions } from "../src/contract/resources/generated";
 import { resourceClass } from "./sdk/managed";
 import type { DescribedArgs, ResourceArgs } from "./sdk/managed";
 import * as pulumi from "./sdk/pulumi";

@@ -2,15 +2,15 @@
  * Makes a plain `pulumi up` fail if it has made the site worse: provider/protocol/runJudge.ts. Our
  * commands ask the same judge themselves, after their run.
  */
-import { isUserResourceUrn, parseUrn } from "../base/urn";
-import { importMarkedText } from "../contract/commands";
-import type { FluxPlan } from "../contract/fluxPlan";
-import { NOTICES_FILE_ENV } from "../contract/notices";
-import { JUDGE_RUN_TOKEN, judgeResponseSchema } from "../contract/runJudge";
-import type { JudgeRequest } from "../contract/runJudge";
-import { stopsApi } from "../contract/stoppedCluster";
-import { textAt } from "../gitops/tree/json";
-import type { SiteModel } from "../site/model";
+import { isUserResourceUrn, parseUrn } from "../src/base/urn";
+import { importMarkedText } from "../src/contract/commands";
+import type { FluxPlan } from "../src/contract/fluxPlan";
+import { NOTICES_FILE_ENV } from "../src/contract/notices";
+import { JUDGE_RUN_TOKEN, judgeResponseSchema } from "../src/contract/runJudge";
+import type { JudgeRequest } from "../src/contract/runJudge";
+import { stopsApi } from "../src/contract/stoppedCluster";
+import { textAt } from "../src/gitops/tree/json";
+import type { SiteModel } from "../src/site/model";
 import { askProvider } from "./gitops/clusterAccess";
 import { lastOutputsOfType, stateUrns } from "./sdk/lastState";
 import * as pulumi from "./sdk/pulumi";

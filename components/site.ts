@@ -17,21 +17,21 @@
  * need 10,000 edges for 100 VMs. So each VM waits for the slowest closure, or for an unreachable
  * host.
  */
-import { FORGOTTEN_HOST_REMEDY } from "../base/remedies";
-import { packageVersion } from "../base/version";
-import { stopsApi } from "../contract/stoppedCluster";
-import { CILIUM_POOL_NAME } from "../contract/loadBalancer";
-import { isWorker } from "../contract/names";
+import { FORGOTTEN_HOST_REMEDY } from "../src/base/remedies";
+import { packageVersion } from "../src/base/version";
+import { stopsApi } from "../src/contract/stoppedCluster";
+import { CILIUM_POOL_NAME } from "../src/contract/loadBalancer";
+import { isWorker } from "../src/contract/names";
 import * as pulumi from "./sdk/pulumi";
-import type { HypervisorModel, SiteModel, VmModel } from "../site/model";
-import { requireSystem } from "../evaluation/evaluate";
-import type { FlakeOutput } from "../evaluation/evaluate";
-import { COMPONENT_PREFIX } from "../contract/components";
-import { earlierBackupsArgs, registerBackups, requireBackupSetup } from "./backups";
+import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
+import { requireSystem } from "../src/evaluation/evaluate";
+import type { FlakeOutput } from "../src/evaluation/evaluate";
+import { COMPONENT_PREFIX } from "../src/contract/components";
+import { earlierBackupsArgs, registerBackups, requireBackupSetup } from "../src/backups/components/backups";
 import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
-import { registerFirstBackups } from "./firstBackups";
+import { registerFirstBackups } from "../src/backups/components/firstBackups";
 import type { ProviderArgs } from "./resources";
 import { GitOpsComponent } from "./gitops/gitOps";
 import type { SiteGitOps } from "./gitops/gitOps";
@@ -47,7 +47,7 @@ import { digestOfSite } from "./project/project";
 import { awaitRegistrations, dependencyOrFail } from "./sdk/registration";
 import { Provider } from "./resources";
 import { judgeRunAtEnd } from "./runJudge";
-import { didYouMean } from "../site/parse/issues";
+import { didYouMean } from "../src/site/parse/issues";
 import type { FluxComponent } from "./gitops/flux";
 import { claimSiteNames, requireValidSiteArgs } from "./siteChecks";
 import { registerUserProvider } from "./userProvider";

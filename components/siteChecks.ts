@@ -1,10 +1,10 @@
 /** What a Site checks before it registers its resources. */
-import { shortList } from "../contract/plural";
-import type { FlakeOutput } from "../evaluation/evaluate";
-import type { SiteModel } from "../site/model";
-import { checkSiteModel } from "../site/modelRules";
-import { SiteError } from "../site/parse/issues";
-import type { Issue } from "../site/parse/issues";
+import { shortList } from "../src/contract/plural";
+import type { FlakeOutput } from "../src/evaluation/evaluate";
+import type { SiteModel } from "../src/site/model";
+import { checkSiteModel } from "../src/site/modelRules";
+import { SiteError } from "../src/site/parse/issues";
+import type { Issue } from "../src/site/parse/issues";
 import type { SiteGitOps } from "./gitops/gitOps";
 import * as pulumi from "./sdk/pulumi";
 import { errorWithoutStack, knownOutput } from "./sdk/registration";

@@ -1,7 +1,7 @@
 /** The provider of @pulumi/kubernetes for the resources of a user's program. */
-import { CHARTS_NOT_RENDERED } from "../contract/components";
-import { stopsApi } from "../contract/stoppedCluster";
-import type { ClusterModel, VmModel } from "../site/model";
+import { CHARTS_NOT_RENDERED } from "../src/contract/components";
+import { stopsApi } from "../src/contract/stoppedCluster";
+import type { ClusterModel, VmModel } from "../src/site/model";
 import { kubeconfigForPlugin, kubernetesProvider } from "./gitops/kubernetes";
 import { ClusterApi } from "./gitops/resources";
 import type { K0sCluster } from "./resources";

@@ -2,13 +2,13 @@
  * What the site and the evaluation say about a VM. `MicroVm` applies it, and `K0sNode` does so for
  * a member that has joined. `Hypervisor` checks what the VM uses.
  */
-import { isWorker } from "../contract/names";
-import type { Inputs as HypervisorInputs } from "../contract/resources/hypervisor";
-import type { HostLinks } from "../contract/resources/hypervisor";
-import type { MemberVmInputs, VmWants } from "../contract/resources/vm";
+import { isWorker } from "../src/contract/names";
+import type { Inputs as HypervisorInputs } from "../src/contract/resources/hypervisor";
+import type { HostLinks } from "../src/contract/resources/hypervisor";
+import type { MemberVmInputs, VmWants } from "../src/contract/resources/vm";
 import type { AllKeysStated } from "./sdk/managed";
-import type { HypervisorModel, VmModel } from "../site/model";
-import type { Machine } from "../evaluation/evaluate";
+import type { HypervisorModel, VmModel } from "../src/site/model";
+import type { Machine } from "../src/evaluation/evaluate";
 
 export interface VmInputSources {
   vm: VmModel;

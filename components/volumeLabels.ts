@@ -1,6 +1,6 @@
 /** The labels of volumes that state none, from the stack's last state. Pure. */
 import { z } from "zod";
-import type { SiteModel, VmModel, VolumeModel } from "../site/model";
+import type { SiteModel, VmModel, VolumeModel } from "../src/site/model";
 
 const ofVolume = z.object({
   type: z.literal("microvm:index:Volume"),

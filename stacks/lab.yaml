@@ -1,8 +1,8 @@
 # yaml-language-server: $schema=../site.schema.json
 #
 # The lab (npm run lab): two hypervisors on this machine, and a k0s cluster of three VMs that Flux
-# runs. lab/machines/keys.ts makes the keys that are pinned here. They have no use outside the lab.
-flake: path:../lab/flake
+# runs. dev/lab/machines/keys.ts makes the keys that are pinned here. They have no use outside the lab.
+flake: path:../dev/lab/flake
 
 ssh:
   operatorKeys:
@@ -16,7 +16,7 @@ cluster:
   k0sVersion: "1.36"
   network: { pods: 198.19.0.0/17, services: 198.19.128.0/17 }
 
-# `npm run lab` makes the tree, a Git repository with a copy of lab/gitops, and serves Gitea's chart.
+# `npm run lab` makes the tree, a Git repository with a copy of dev/lab/gitops, and serves Gitea's chart.
 # The charts are small stand-ins with the names and kinds of the real ones.
 gitops:
   tree: ../.site/gitops

@@ -4,7 +4,7 @@
  * process has none, compare outside of `expect`, as tests/unit/base/advice.test.ts does.
  */
 import { types } from "node:util";
-import { withoutCommandMarks } from "../contract/commands";
+import { withoutCommandMarks } from "../src/contract/commands";
 
 const MAX_DEPTH = 8;
 

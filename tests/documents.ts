@@ -3,8 +3,8 @@ import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { parse, parseDocument } from "yaml";
 import { z } from "zod";
-import { blocks } from "../support/markdown";
-import { checkout } from "../lab/paths";
+import { blocks } from "../dev/support/markdown";
+import { checkout } from "../dev/lab/paths";
 
 export { blocks };
 
@@ -27,7 +27,7 @@ export const EVERY_PAGE: readonly string[] = [
     .filter((name) => name.endsWith(".md"))
     .map((name) => join("docs", name)),
   ...["README.md", "CONTRIBUTING.md", "CHANGELOG.md"],
-  ...["bench", "components/sdk", "examples", "lab"].map((folder) => join(folder, "README.md")),
+  ...["dev/bench", "components/sdk", "examples", "dev/lab"].map((folder) => join(folder, "README.md")),
   join("templates", "site", "README.md"),
 ];
 

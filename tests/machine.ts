@@ -1,6 +1,6 @@
 /** Tests that need more than Node. On a machine without it, they count as skipped. */
 import { spawnSync } from "node:child_process";
-import { isOnPath } from "../support/command";
+import { isOnPath } from "../dev/support/command";
 
 /** Root, or root of the user namespace in which `npm test` runs Jest for an ordinary user. */
 export const CAN_MOUNT =

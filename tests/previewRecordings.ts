@@ -5,9 +5,9 @@
  */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { buildPreview } from "../operations/plan/build";
-import type { PulumiRunOutput } from "../operations/pulumi/engine";
-import { planComment } from "../operations/plan/report/comment";
+import { buildPreview } from "../src/commands/plan/build";
+import type { PulumiRunOutput } from "../src/commands/pulumi/engine";
+import { planComment } from "../src/commands/plan/report/comment";
 
 export const RECORDINGS = join(__dirname, "fixtures", "previews");
 

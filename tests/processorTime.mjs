@@ -29,7 +29,7 @@ function secondsOfProcess(pid) {
   return children.reduce((sum, child) => sum + secondsOfProcess(child), ticks / TICKS_PER_SECOND);
 }
 
-/** The cgroup of a host is LAB-hvN, in a scope if the machine has systemd: lab/host/boot.sh. */
+/** The cgroup of a host is LAB-hvN, in a scope if the machine has systemd: dev/lab/host/boot.sh. */
 function listHostGroups(lab) {
   return [CGROUPS, `${CGROUPS}/system.slice`]
     .filter((parent) => lab !== undefined && existsSync(parent))

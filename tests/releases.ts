@@ -1,7 +1,7 @@
 /** Reads the recordings of releases, and compares their schemas with those of this checkout. */
 import { z } from "zod";
-import { Recording } from "../lab/release/recording";
-import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../base/wire";
+import { Recording } from "../dev/lab/release/recording";
+import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../src/base/wire";
 
 /** Rows for `test.each`: the commit and the recording of each release that has this file. */
 export const releasesWith = (name: string): [string, Recording][] =>

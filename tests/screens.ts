@@ -4,8 +4,8 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { wrapForTerminal } from "../operations/terminal/wrap";
-import { checkout } from "../lab/paths";
+import { wrapForTerminal } from "../src/commands/terminal/wrap";
+import { checkout } from "../dev/lab/paths";
 import { read } from "./documents";
 
 const COLUMNS = 100;

@@ -1,5 +1,5 @@
 /** Services and Cilium's objects for them, as the API lists them. */
-import { CILIUM_L2_POLICY } from "../contract/loadBalancer";
+import { CILIUM_L2_POLICY } from "../src/contract/loadBalancer";
 
 interface ServiceParts {
   address?: string;

@@ -1,9 +1,9 @@
 /** Reads site files for tests that need no warnings. */
-import { labSiteFile, siteWithoutAddOns } from "../lab/stack/site";
-import { loadSiteWithWarnings, parseSiteWithWarnings } from "../site/load";
-import type { SiteModel } from "../site/model";
-import type { LoadedSite } from "../site/load";
-import { checkSiteModel } from "../site/modelRules";
+import { labSiteFile, siteWithoutAddOns } from "../dev/lab/stack/site";
+import { loadSiteWithWarnings, parseSiteWithWarnings } from "../src/site/load";
+import type { SiteModel } from "../src/site/model";
+import type { LoadedSite } from "../src/site/load";
+import { checkSiteModel } from "../src/site/modelRules";
 
 export const loadSite = (file: string): SiteModel => checkedModel(loadSiteWithWarnings(file));
 

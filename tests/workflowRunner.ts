@@ -4,9 +4,9 @@
  */
 import { parse } from "yaml";
 import { z } from "zod";
-import { startProgram } from "../base/process";
-import type { StartedProgram } from "../base/process";
-import { pause } from "../base/wait";
+import { startProgram } from "../src/base/process";
+import type { StartedProgram } from "../src/base/process";
+import { pause } from "../src/base/wait";
 import { read } from "./documents";
 
 const variables = z.record(z.string(), z.string()).default({});

@@ -1,10 +1,10 @@
 /** The add-ons: Helm releases that are installed in order. gitea.ts builds on them. */
-import { chartName } from "../../contract/gitops";
-import type { HelmAction, AddOnName } from "../../contract/gitops";
-import { parseValues } from "../../contract/json";
-import { CILIUM_L2_VALUES } from "../../contract/loadBalancer";
-import { API_PORT } from "../../contract/names";
-import type { SeedGate, SeedRelease } from "../../contract/resources/seed";
+import { chartName } from "../../src/contract/gitops";
+import type { HelmAction, AddOnName } from "../../src/contract/gitops";
+import { parseValues } from "../../src/contract/json";
+import { CILIUM_L2_VALUES } from "../../src/contract/loadBalancer";
+import { API_PORT } from "../../src/contract/names";
+import type { SeedGate, SeedRelease } from "../../src/contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { emptyOutputsAfter } from "../sdk/registration";
 import { Seed } from "./resources";
@@ -17,10 +17,10 @@ import {
   helmMerge,
   sortedJson,
   textAt,
-} from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { rookValuesForK0s } from "../../gitops/releases/k0sValues";
-import { COMPONENT_PREFIX } from "../../contract/components";
+} from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { rookValuesForK0s } from "../../src/gitops/releases/k0sValues";
+import { COMPONENT_PREFIX } from "../../src/contract/components";
 
 /** A seed of the site, with the releases that the program has read. */
 export interface AddOnSpec {

@@ -1,11 +1,11 @@
 /** The program's way to the cluster: functions of the provider, which goes through hypervisors. */
-import type { HttpAnswer } from "../../clients/kube/connection";
-import { ApiFailure } from "../../clients/kube/failure";
-import type { KubeRequestSender } from "../../clients/kube/objectClient";
-import { ASK_CLUSTER_TOKEN, KEEP_FIELDS, kubeResponseSchema } from "../../contract/askCluster";
-import type { KeepFieldsRequest } from "../../contract/askCluster";
-import { importMarkedText } from "../../contract/commands";
-import { textAt } from "../../gitops/tree/json";
+import type { HttpAnswer } from "../../src/clients/kube/connection";
+import { ApiFailure } from "../../src/clients/kube/failure";
+import type { KubeRequestSender } from "../../src/clients/kube/objectClient";
+import { ASK_CLUSTER_TOKEN, KEEP_FIELDS, kubeResponseSchema } from "../../src/contract/askCluster";
+import type { KeepFieldsRequest } from "../../src/contract/askCluster";
+import { importMarkedText } from "../../src/contract/commands";
+import { textAt } from "../../src/gitops/tree/json";
 import { askEngine, unwrapPulumiSecrets, asPulumiSecret } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 

@@ -4,22 +4,22 @@
  * Flux. If the bootstrap of the tree has one of these objects, the hand-over applies that instead.
  */
 import { readFileSync } from "node:fs";
-import { sha256 } from "../../base/hash";
-import { errorText } from "../../contract/errors";
+import { sha256 } from "../../src/base/hash";
+import { errorText } from "../../src/contract/errors";
 import * as pulumi from "../sdk/pulumi";
 import { emptyOutputsAfter } from "../sdk/registration";
-import { ageSecretName, gitLoginSecretName } from "../../gitops/bootstrap/bootstrap";
-import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
-import type { BootstrapObject } from "../../gitops/bootstrap/files";
+import { ageSecretName, gitLoginSecretName } from "../../src/gitops/bootstrap/bootstrap";
+import type { FluxSetup } from "../../src/gitops/bootstrap/bootstrap";
+import type { BootstrapObject } from "../../src/gitops/bootstrap/files";
 import { FluxControllers, FluxHandOver } from "./resources";
 import type { GitSeed, ResourceWithWriters } from "./resources";
 import type { RenamesInput } from "./forecast";
 import { kubeSecretData } from "./kubernetes";
 import type { KubeObjectArgs } from "./kubernetes";
 import type { AppliedKubeObject, KubeObjectRegistrar, ObjectOptions } from "./objects";
-import { helmMerge, sortedJson } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { dataTexts, isSame, objectLabel } from "../../gitops/tree/objects";
+import { helmMerge, sortedJson } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { dataTexts, isSame, objectLabel } from "../../src/gitops/tree/objects";
 import {
   FLUX_NAMESPACE,
   FLUX_SYNC,
@@ -27,8 +27,8 @@ import {
   CLUSTER_SECRETS,
   SETTINGS_MAP,
   rootKustomization,
-} from "../../gitops/tree/pulumiObjects";
-import { COMPONENT_PREFIX } from "../../contract/components";
+} from "../../src/gitops/tree/pulumiObjects";
+import { COMPONENT_PREFIX } from "../../src/contract/components";
 
 const NAME = "flux";
 

@@ -3,20 +3,20 @@
  * and a saved plan have only the renames of PVCs that it finds.
  */
 import { isDeepStrictEqual } from "node:util";
-import { printableLines } from "../../base/printable";
-import { ownCommand } from "../../contract/commands";
-import { errorText } from "../../contract/errors";
-import type { FluxPlan } from "../../contract/fluxPlan";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
-import type { PvcRename } from "../../contract/renames";
-import { forecast, forecastWithoutCommit } from "../../gitops/forecast/forecast";
-import type { FluxForecast } from "../../gitops/forecast/forecast";
-import type { FluxTreeReading } from "../../gitops/forecast/versions";
-import { DETACHED_HEAD_TEXT } from "../../gitops/repository";
-import { dig, mapAt, textAt } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { dataTexts, isKustomization, isSame, kubeKey } from "../../gitops/tree/objects";
-import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../gitops/tree/pulumiObjects";
+import { printableLines } from "../../src/base/printable";
+import { ownCommand } from "../../src/contract/commands";
+import { errorText } from "../../src/contract/errors";
+import type { FluxPlan } from "../../src/contract/fluxPlan";
+import { fluxPlanLines } from "../../src/contract/fluxPlanText";
+import type { PvcRename } from "../../src/pvcs/contract/renames";
+import { forecast, forecastWithoutCommit } from "../../src/gitops/forecast/forecast";
+import type { FluxForecast } from "../../src/gitops/forecast/forecast";
+import type { FluxTreeReading } from "../../src/gitops/forecast/versions";
+import { DETACHED_HEAD_TEXT } from "../../src/gitops/repository";
+import { dig, mapAt, textAt } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { dataTexts, isKustomization, isSame, kubeKey } from "../../src/gitops/tree/objects";
+import { CLUSTER_SECRETS, SETTINGS_MAP } from "../../src/gitops/tree/pulumiObjects";
 import { enforceFluxPlan, writeCliNotice } from "../confirmed";
 import { addFluxPlan } from "../plan";
 import { announceFluxPlan } from "../runJudge";

@@ -6,29 +6,29 @@
  * verifies each changed object. A renewed kubeconfig shows as an update of these objects.
  */
 import { join } from "node:path";
-import { sha256 } from "../../base/hash";
-import { relativeToProject } from "../../base/project";
-import { pulumiCommand } from "../../contract/commands";
-import type { AddOnName } from "../../contract/gitops";
+import { sha256 } from "../../src/base/hash";
+import { relativeToProject } from "../../src/base/project";
+import { pulumiCommand } from "../../src/contract/commands";
+import type { AddOnName } from "../../src/contract/gitops";
 import * as pulumi from "../sdk/pulumi";
 import { ClusterApi, FluxWatch, GitSeed } from "./resources";
-import type { PushedSubmodule, Webhook } from "../../contract/resources/gitSeed";
-import type { KubeObjectWriters } from "../../contract/resources/fields";
+import type { PushedSubmodule, Webhook } from "../../src/contract/resources/gitSeed";
+import type { KubeObjectWriters } from "../../src/contract/resources/fields";
 import type { ResourceWithWriters } from "./resources";
 import { dependencyOrFail, ifRegistered, knownOutput } from "../sdk/registration";
 import type { AddOnSpec } from "./addOns";
 import { Cilium, OpenEbs, RookCeph } from "./addOns";
 import { GITEA_USER, Gitea } from "./gitea";
-import type { FluxSetup } from "../../gitops/bootstrap/bootstrap";
+import type { FluxSetup } from "../../src/gitops/bootstrap/bootstrap";
 import { FluxComponent } from "./flux";
 import type { FluxForecaster, RenamesInput } from "./forecast";
 import { kubeconfigForPlugin, kubernetesProvider } from "./kubernetes";
 import { KubeObjectRegistrar } from "./objects";
 import { kubeApiForResource } from "./clusterAccess";
-import type { GitCheckoutState } from "../../gitops/repository";
-import { dig, sortedJson } from "../../gitops/tree/json";
-import { COMPONENT_PREFIX } from "../../contract/components";
-import type { WebService } from "../../contract/webServices";
+import type { GitCheckoutState } from "../../src/gitops/repository";
+import { dig, sortedJson } from "../../src/gitops/tree/json";
+import { COMPONENT_PREFIX } from "../../src/contract/components";
+import type { WebService } from "../../src/contract/webServices";
 
 const NAME = "gitops";
 

@@ -2,16 +2,16 @@
  * Gitea: the Git server from which Flux reads. Pulumi always manages it. Its volume is on one node.
  * If the volume is lost, `Seed` replaces it, and `GitSeed` pushes again.
  */
-import { parseValues } from "../../contract/json";
-import type { SeedRelease } from "../../contract/resources/seed";
+import { parseValues } from "../../src/contract/json";
+import type { SeedRelease } from "../../src/contract/resources/seed";
 import * as pulumi from "../sdk/pulumi";
 import { emptyOutputsAfter } from "../sdk/registration";
 import { kubeSecretData } from "./kubernetes";
 import type { KubeObjectRegistrar } from "./objects";
 import type { ResourceWithWriters } from "./resources";
-import { GITEA_ADMIN_SECRET } from "../../gitops/tree/pulumiObjects";
-import { dig } from "../../gitops/tree/json";
-import { COMPONENT_PREFIX, GITEA_SERVER } from "../../contract/components";
+import { GITEA_ADMIN_SECRET } from "../../src/gitops/tree/pulumiObjects";
+import { dig } from "../../src/gitops/tree/json";
+import { COMPONENT_PREFIX, GITEA_SERVER } from "../../src/contract/components";
 import { AddOnComponent, helmValueText } from "./addOns";
 import type { AddOnArgs, ChartValues } from "./addOns";
 

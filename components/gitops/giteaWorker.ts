@@ -1,7 +1,7 @@
 /** Takes Gitea to another worker while the hypervisor of its own is forgotten. */
-import { isWorker } from "../../contract/names";
-import { textAt } from "../../gitops/tree/json";
-import type { SiteModel, VmModel } from "../../site/model";
+import { isWorker } from "../../src/contract/names";
+import { textAt } from "../../src/gitops/tree/json";
+import type { SiteModel, VmModel } from "../../src/site/model";
 import { lastOutputsOfType } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 

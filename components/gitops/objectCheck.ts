@@ -8,18 +8,18 @@
  * 4. `compare` runs again. If the Secret still differs, the run must not end as a success.
  */
 import { isDeepStrictEqual } from "node:util";
-import { printable } from "../../base/printable";
-import { Applier, applyObjectSchema, objectApiPath } from "../../clients/kube/apply";
-import type { ObjectToApply } from "../../clients/kube/apply";
-import { isHttpUnprocessable, redactRejectedValues } from "../../clients/kube/failure";
-import { manualFields, ownsUnwantedFields } from "../../clients/kube/managedFields";
-import { KubeRestClient } from "../../clients/kube/objectClient";
-import { ownCommand } from "../../contract/commands";
-import { errorText } from "../../contract/errors";
-import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { isJsonMap, helmMerge, sortedJson } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { kubeKey, objectLabel } from "../../gitops/tree/objects";
+import { printable } from "../../src/base/printable";
+import { Applier, applyObjectSchema, objectApiPath } from "../../src/clients/kube/apply";
+import type { ObjectToApply } from "../../src/clients/kube/apply";
+import { isHttpUnprocessable, redactRejectedValues } from "../../src/clients/kube/failure";
+import { manualFields, ownsUnwantedFields } from "../../src/clients/kube/managedFields";
+import { KubeRestClient } from "../../src/clients/kube/objectClient";
+import { ownCommand } from "../../src/contract/commands";
+import { errorText } from "../../src/contract/errors";
+import { OWN_FIELD_MANAGER } from "../../src/contract/names";
+import { isJsonMap, helmMerge, sortedJson } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { kubeKey, objectLabel } from "../../src/gitops/tree/objects";
 import { errorWithoutStack } from "../sdk/registration";
 import type { KubeApiViaProvider } from "./clusterAccess";
 

@@ -1,8 +1,8 @@
 /** Registers objects with the plugin `kubernetes`, each between the steps of objectCheck.ts. */
-import { ownCommand } from "../../contract/commands";
-import { isJsonMap, mapAt } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { isSame, kubeKey } from "../../gitops/tree/objects";
+import { ownCommand } from "../../src/contract/commands";
+import { isJsonMap, mapAt } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { isSame, kubeKey } from "../../src/gitops/tree/objects";
 import { lastOutputsOfType, lastStateResources } from "../sdk/lastState";
 import * as pulumi from "../sdk/pulumi";
 import { awaitRegistrations, knownOutput, errorWithoutStack } from "../sdk/registration";

@@ -1,10 +1,10 @@
 /** Connects the reader of the GitOps tree and of its repository to Pulumi's engine. */
-import * as tree from "../../gitops/readGitOps";
-import type { Disks } from "../../gitops/releases/cephDisks";
-import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../gitops/repository";
-import type { CheckoutReading, GitCheckoutState } from "../../gitops/repository";
-import { PROGRAMS } from "../../gitops/tree/commands";
-import type { TreePrograms } from "../../gitops/tree/commands";
+import * as tree from "../../src/gitops/readGitOps";
+import type { Disks } from "../../src/gitops/releases/cephDisks";
+import { DETACHED_HEAD_TEXT, inspectGitCheckout } from "../../src/gitops/repository";
+import type { CheckoutReading, GitCheckoutState } from "../../src/gitops/repository";
+import { PROGRAMS } from "../../src/gitops/tree/commands";
+import type { TreePrograms } from "../../src/gitops/tree/commands";
 import { writeCliNotice } from "../confirmed";
 import * as pulumi from "../sdk/pulumi";
 import { isInstalled } from "./installed";

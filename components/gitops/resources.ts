@@ -1,9 +1,9 @@
 /** The resource classes of what runs in the cluster. components/resources.ts has the others. */
-import type { SeedChart } from "../../contract/gitops";
-import type { ResourceInputs, ResourceType } from "../../contract/resources";
-import type { KubeObjectWriters } from "../../contract/resources/fields";
-import type { InputDescriptions } from "../../contract/resources/generated";
-import type { SeedGate } from "../../contract/resources/seed";
+import type { SeedChart } from "../../src/contract/gitops";
+import type { ResourceInputs, ResourceType } from "../../src/contract/resources";
+import type { KubeObjectWriters } from "../../src/contract/resources/fields";
+import type { InputDescriptions } from "../../src/contract/resources/generated";
+import type { SeedGate } from "../../src/contract/resources/seed";
 import { resourceClass } from "../sdk/managed";
 import type { ResourceArgs } from "../sdk/managed";
 import type * as pulumi from "../sdk/pulumi";

@@ -9,13 +9,13 @@
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
 import { z } from "zod";
-import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../contract/backups";
-import { pulumiCommand } from "../../contract/commands";
-import { siteTraits } from "../../site/traits";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../src/backups/contract/backups";
+import { pulumiCommand } from "../../src/contract/commands";
+import { siteTraits } from "../../src/site/traits";
 import * as pulumi from "../sdk/pulumi";
-import { findK8upFiles } from "../../site/gitops/backups";
-import type { GitOpsModel } from "../../site/gitops/model";
-import type { GiteaAdminLogin } from "../../gitops/bootstrap/gitServer";
+import { findK8upFiles } from "../../src/backups/site/tree";
+import type { GitOpsModel } from "../../src/site/gitops/model";
+import type { GiteaAdminLogin } from "../../src/gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";
 import { fluxForecaster } from "./forecast";
 import { withLiveGiteaWorker } from "./giteaWorker";
@@ -31,8 +31,8 @@ import type { SiteMachines } from "./checks";
 import { exampleAgeKeyWarnings } from "./exampleKey";
 import { readGitOpsInProgram, readCheckoutToPush, refusePush } from "./reader";
 import { listWebServices, serviceCurlCommands } from "./web";
-import { mapDisksByNode } from "../../gitops/releases/cephDisks";
-import type { GitOpsReading, GitOpsSecrets } from "../../gitops/readGitOps";
+import { mapDisksByNode } from "../../src/gitops/releases/cephDisks";
+import type { GitOpsReading, GitOpsSecrets } from "../../src/gitops/readGitOps";
 
 /**
  * Gitea's default MIN_PASSWORD_LENGTH, in bytes. The first start accepts any password. At each

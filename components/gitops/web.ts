@@ -2,14 +2,14 @@
  * The stack output `web`: a `curl` command for each Service of the tree that asks for one. It
  * follows from the tree and the site alone, so the cluster cannot make a preview show a change.
  */
-import { IP_REQUEST_ANNOTATIONS } from "../../clients/kube/services";
-import { isWorker } from "../../contract/names";
-import { webAuthority } from "../../contract/webServices";
-import type { WebService } from "../../contract/webServices";
-import { dig, listAt, textAt } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { hasMarker, kubeKey, labelOf } from "../../gitops/tree/objects";
-import type { TreeObject } from "../../gitops/tree/objects";
+import { IP_REQUEST_ANNOTATIONS } from "../../src/clients/kube/services";
+import { isWorker } from "../../src/contract/names";
+import { webAuthority } from "../../src/contract/webServices";
+import type { WebService } from "../../src/contract/webServices";
+import { dig, listAt, textAt } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { hasMarker, kubeKey, labelOf } from "../../src/gitops/tree/objects";
+import type { TreeObject } from "../../src/gitops/tree/objects";
 import type { SiteMachines } from "./checks";
 
 /** A Service asks with this annotation and the value `enabled`. */

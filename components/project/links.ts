@@ -6,7 +6,7 @@
 import { readdirSync, realpathSync } from "node:fs";
 import type { Dirent } from "node:fs";
 import { join, relative } from "node:path";
-import { unlessThrown } from "../../contract/errors";
+import { unlessThrown } from "../../src/contract/errors";
 
 export interface SymlinkedTree {
   /** Relative to the project. */

@@ -1,5 +1,5 @@
 /** The program requires the Node version of `engines` in package.json. npm only warns about it. */
-import { MIN_NODE_MAJOR } from "../../base/version";
+import { MIN_NODE_MAJOR } from "../../src/base/version";
 import * as pulumi from "../sdk/pulumi";
 
 /** Throws a RunError if this Node is older. Pulumi runs the program with the one on PATH. */

@@ -1,16 +1,16 @@
 /** The user's Pulumi project: its directory, and the site file of the stack. */
 import { realpathSync } from "node:fs";
 import { isAbsolute } from "node:path";
-import { siteTraits } from "../../site/traits";
+import { siteTraits } from "../../src/site/traits";
 import * as pulumi from "../sdk/pulumi";
-import { NoSiteFile, nearestProject, shownPath } from "../../base/project";
-import { unlessThrown } from "../../contract/errors";
-import type { SiteModel } from "../../site/model";
-import { SiteError, formatSiteIssue } from "../../site/parse/issues";
-import type { Issue } from "../../site/parse/issues";
-import { locateSiteIssues, siteFileDigest } from "../../site/load";
-import { loadStackSite, findStackSiteFile } from "../../site/stack";
-import type { StackSite } from "../../site/stack";
+import { NoSiteFile, nearestProject, shownPath } from "../../src/base/project";
+import { unlessThrown } from "../../src/contract/errors";
+import type { SiteModel } from "../../src/site/model";
+import { SiteError, formatSiteIssue } from "../../src/site/parse/issues";
+import type { Issue } from "../../src/site/parse/issues";
+import { locateSiteIssues, siteFileDigest } from "../../src/site/load";
+import { loadStackSite, findStackSiteFile } from "../../src/site/stack";
+import type { StackSite } from "../../src/site/stack";
 
 /** The file of a site, and its content when it was read. */
 interface Source {

@@ -1,6 +1,6 @@
 /** A stack stays what it was deployed as, because that decides what `destroy` erases. */
-import type { SiteModel } from "../../site/model";
-import { findStackKindChange } from "../../site/traits";
+import type { SiteModel } from "../../src/site/model";
+import { findStackKindChange } from "../../src/site/traits";
 import * as pulumi from "../sdk/pulumi";
 import { siteIssuesError } from "./project";
 

@@ -1,5 +1,5 @@
 /** The resources that the program has constructed. The engine deletes all others of the state. */
-import { parseUrn } from "../../base/urn";
+import { parseUrn } from "../../src/base/urn";
 import * as pulumi from "./pulumi";
 
 /** `TYPE NAME` of each resource. Tests run several programs, each with its own monitor. */

@@ -5,7 +5,7 @@
  */
 // Not `import *`: a bundle would copy the module, and it is changed.
 import log = require("@pulumi/pulumi/log");
-import { WIRE_SIG_KEY } from "../../base/wire";
+import { WIRE_SIG_KEY } from "../../src/base/wire";
 
 /** `@pulumi/resource.ts:1`, which is a file of `@pulumi/pulumi`. */
 const PATH_WITHOUT_PACKAGE = /@pulumi([/\\])(?=[^/\\:\s]+\.ts:)/g;

@@ -1,8 +1,8 @@
 /** Makes the classes of resources, and their types, from the declarations in contract/resources. */
-import type { ResourceInputs, ResourceOutputs, ResourceType } from "../../contract/resources";
-import { PROPERTY_NAMES } from "../../contract/resources/generated";
-import type { InputDescriptions, OutputDescriptions } from "../../contract/resources/generated";
-import { SECRET_PROPERTIES } from "../../contract/resources/secrets";
+import type { ResourceInputs, ResourceOutputs, ResourceType } from "../../src/contract/resources";
+import { PROPERTY_NAMES } from "../../src/contract/resources/generated";
+import type { InputDescriptions, OutputDescriptions } from "../../src/contract/resources/generated";
+import { SECRET_PROPERTIES } from "../../src/contract/resources/secrets";
 import { hideCallSite } from "./callSite";
 import { noteResource } from "./declared";
 import * as pulumi from "./pulumi";

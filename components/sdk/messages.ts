@@ -2,10 +2,10 @@
 import { RunError as SdkRunError } from "@pulumi/pulumi/errors";
 import * as sdkLog from "@pulumi/pulumi/log";
 import { getStack } from "@pulumi/pulumi/metadata";
-import { adviseThroughEngine } from "../../base/adviceFile";
-import { toEngineText } from "../../base/printable";
-import { readRunSettings } from "../../base/runSettings";
-import { leasedConfigStack } from "../../contract/lifetime";
+import { adviseThroughEngine } from "../../src/base/adviceFile";
+import { toEngineText } from "../../src/base/printable";
+import { readRunSettings } from "../../src/base/runSettings";
+import { leasedConfigStack } from "../../src/contract/lifetime";
 
 /** The message as the engine and the user's program get it: plain, and with the stack. */
 export function finishProgramMessage(message: string): string {

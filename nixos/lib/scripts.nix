@@ -1,20 +1,21 @@
-# A script of provider/scripts as one file, after the scripts that it needs. Each script lists those
+# A script of src/*/scripts as one file, after the scripts that it needs. Each script lists those
 # in its head, `# needs: lib vmm`. clients/ssh/script.ts reads the same lines.
 { lib }:
 let
-  root = ../../provider/scripts;
-  namesIn = directory: builtins.attrNames (builtins.readDir (root + "/${directory}"));
-  directories = builtins.filter (name: (builtins.readDir root).${name} == "directory") (
-    builtins.attrNames (builtins.readDir root)
-  );
+  root = ../../src;
+  namesIn = directory: builtins.attrNames (builtins.readDir directory);
+  pathsIn = directory: map (name: directory + "/${name}") (namesIn directory);
+  # The provider has a folder of scripts, and so can each feature.
+  folders = builtins.filter builtins.pathExists (map (owner: owner + "/scripts") (pathsIn root));
+  isDirectory = path: (builtins.readDir (dirOf path)).${baseNameOf path} == "directory";
   texts = builtins.listToAttrs (
     lib.concatMap (
       directory:
       map (file: {
         name = lib.removeSuffix ".sh" file;
-        value = builtins.readFile (root + "/${directory}/${file}");
+        value = builtins.readFile (directory + "/${file}");
       }) (builtins.filter (lib.hasSuffix ".sh") (namesIn directory))
-    ) directories
+    ) (builtins.filter isDirectory (lib.concatMap pathsIn folders))
   );
   mark = "# needs: ";
   needsOf =

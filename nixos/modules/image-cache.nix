@@ -92,7 +92,7 @@ in
 
     ports = mkOption {
       type = types.attrsOf (types.ints.between 1024 65535);
-      # As in operations/setup/init/imageCache.ts.
+      # As in temporaryClusters/commands/init/imageCache.ts.
       default = {
         "docker.io" = 5001;
         "quay.io" = 5002;

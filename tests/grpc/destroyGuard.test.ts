@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { stringify } from "yaml";
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { HOST_KEY } from "../k0s/machines";
 import { ProviderProcess, failure } from "./providerProcess";
 import { urnOf } from "./stacksOnHost";

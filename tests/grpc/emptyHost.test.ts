@@ -2,8 +2,8 @@
  * A host without records of the stack, although the state has some. It is more likely that its disk
  * is not mounted than that everything must be created again.
  */
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { configOf, hypervisor, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, keyPair, startScriptedHost } from "./scriptedHost";

@@ -2,9 +2,9 @@
 import { cpSync, mkdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
-import { checkout } from "../../lab/paths";
-import { scratchRoot } from "../../lab/walkthrough/repository";
-import { run } from "../../support/command";
+import { checkout } from "../../dev/lab/paths";
+import { scratchRoot } from "../../dev/lab/walkthrough/repository";
+import { run } from "../../dev/support/command";
 import { EXAMPLES, read } from "../documents";
 
 const root = scratchRoot();

@@ -200,7 +200,7 @@ vms:
 const ofSite = (): string => `
   require(${JSON.stringify(join(installed, "bin", "components", "sdk", "diagnostics.js"))});
   const { Site } = require(${JSON.stringify(join(installed, "bin", "components", "site.js"))});
-  const load = require(${JSON.stringify(join(installed, "bin", "site", "load.js"))});
+  const load = require(${JSON.stringify(join(installed, "bin", "src", "site", "load.js"))});
   const it = { drvPath: "/nix/store/x.drv", outPath: "/nix/store/x" };
   const machine = { runner: it, toplevel: it, closureInfo: it, hardware: "h", packages: {} };
   const hypervisors = { hv1: { toplevel: it, packages: {}, bootHash: "" } };

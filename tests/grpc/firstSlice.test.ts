@@ -5,9 +5,9 @@
 import { closeSync, openSync, readFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { makeOwnershipRecord } from "../../base/ownership";
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { ProviderProcess } from "./providerProcess";

@@ -1,6 +1,6 @@
 /** A host that is gone: how a removal names the way out, and that it changes only the state. */
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

@@ -1,6 +1,6 @@
 /** The resources of the hand-over to Flux, by Pulumi's protocol: secrets, diffs, no cluster yet. */
-import { SecretValue, UNKNOWN_VALUE } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue, UNKNOWN_VALUE } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

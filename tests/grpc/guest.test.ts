@@ -4,7 +4,7 @@
  */
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { configOf, storePath, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair } from "./scriptedHost";

@@ -1,6 +1,6 @@
 /** The host knows where a guest is: logins before a change of its address go to the old one. */
-import type { WireMap } from "../../base/wire";
-import { ownershipRecordPrefix } from "../../base/ownership";
+import type { WireMap } from "../../src/base/wire";
+import { ownershipRecordPrefix } from "../../src/base/ownership";
 import { configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";

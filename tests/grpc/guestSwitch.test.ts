@@ -2,7 +2,7 @@
  * A live switch of a guest: the provider logs in to the guest through its hypervisor. It confirms
  * the switch only if the guest proves its key in time.
  */
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { configOf, storePath, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import type { Failure } from "./providerProcess";

@@ -1,6 +1,6 @@
 /** If a step fails after others succeeded, the state has the live values for the next `up`. */
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { closure, configOf, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

@@ -1,7 +1,7 @@
 /** A VM is to get an address that another VM still has: seen before anything is made. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { MACHINE, Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

@@ -1,11 +1,11 @@
 /** A host belongs to one stack. Its owner is recorded on the host and named in previews. */
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
-import { CONFIRMATION_FILE_ENV, NOTHING_CONFIRMED } from "../../contract/confirmation";
-import { CONSENT_ENV } from "../../contract/consent";
-import { NOTICES_FILE_ENV } from "../../contract/notices";
-import { runSettingsVariable } from "../../contract/runSettings";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
+import { CONFIRMATION_FILE_ENV, NOTHING_CONFIRMED } from "../../src/contract/confirmation";
+import { CONSENT_ENV } from "../../src/contract/consent";
+import { NOTICES_FILE_ENV } from "../../src/contract/notices";
+import { runSettingsVariable } from "../../src/contract/runSettings";
 import type { Sandbox } from "../scripts/sandbox";
 import { documented } from "../troubleshooting";
 import { hypervisor } from "./inputs";

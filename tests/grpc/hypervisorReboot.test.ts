@@ -1,6 +1,6 @@
 /** The reboot of a hypervisor with members of a cluster, where the provider needs no cluster. */
-import type { WireMap } from "../../base/wire";
-import { newLockHolder } from "../../provider/rollout/lockHolder";
+import type { WireMap } from "../../src/base/wire";
+import { newLockHolder } from "../../src/provider/rollout/lockHolder";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

@@ -1,6 +1,6 @@
 /** An import records the objects as they are. The next `up` only adds ownership records. */
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import { configOf, storePath } from "./inputs";

@@ -1,7 +1,7 @@
 /** Each input of a program is either refused or reaches the script on the host unchanged. */
 import * as fc from "fast-check";
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { closure, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

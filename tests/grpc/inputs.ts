@@ -1,6 +1,6 @@
 /** Inputs of one resource of each kind, as a program sets them, for the host of scriptedHost.ts. */
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { MACHINE_ID } from "./scriptedHost";
 
 export const storePath = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,7 +1,7 @@
 /**
  * A host behind a jump host. Each hop must prove its own pinned key before anything is sent to it.
  */
-import { SecretValue } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
 import { volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

@@ -2,8 +2,8 @@
  * The beginning and the end of a cluster on two hypervisors, as the engine asks for them. The only
  * controller of the site is on hv1. hv2 may have the record of an earlier founder.
  */
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { identity } from "../unit/clients/kube/apiServer";
 import { base64 } from "../k0s/machines";
 import { configOf, storePath } from "./inputs";

@@ -2,8 +2,8 @@
  * Members of a cluster as the engine asks for them: through the hypervisor, by the API of whichever
  * controller answers, and with one login to a guest. What cannot be read stays as it was recorded.
  */
-import type { WireMap } from "../../base/wire";
-import { newLockHolder } from "../../provider/rollout/lockHolder";
+import type { WireMap } from "../../src/base/wire";
+import { newLockHolder } from "../../src/provider/rollout/lockHolder";
 import type { ApiServer } from "../unit/clients/kube/apiServer";
 import { configOf, storePath } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";

@@ -73,25 +73,25 @@ test("the bundles of the program, the plugin and the CLI contain our libraries",
   const program = packagesIn("components", "index.js");
   expect(program.filter((name) => !name.startsWith("@pulumi/"))).toEqual([]);
   const optionalOfWs = ["bufferutil", "utf-8-validate"];
-  expect(packagesIn("provider", "plugin.js").sort()).toEqual(optionalOfWs);
+  expect(packagesIn("src", "provider", "plugin.js").sort()).toEqual(optionalOfWs);
   const ofDoctor = ["@grpc/grpc-js", "@pulumi/pulumi/proto/provider_grpc_pb"];
-  expect(packagesIn("cli", "run.js").sort()).toEqual([...ofDoctor, ...optionalOfWs]);
+  expect(packagesIn("src", "cli", "run.js").sort()).toEqual([...ofDoctor, ...optionalOfWs]);
 });
 
 test("the CLI contains neither Pulumi's SDK nor gRPC", () => {
-  const modules = readFileSync(compiled("cli", "run.js"), "utf8").match(/^\/\/ \S+$/gm);
-  expect(modules).toContain("// operations/setup/validate.ts");
+  const modules = readFileSync(compiled("src", "cli", "run.js"), "utf8").match(/^\/\/ \S+$/gm);
+  expect(modules).toContain("// src/commands/setup/validate.ts");
   expect(modules?.filter((one) => /@pulumi|@grpc/.test(one))).toEqual([]);
 });
 
 test("the help loads no library of a command", () => {
-  expect(packagesLoadedBy(compiled("cli", "program.js"))).toEqual(["commander"]);
+  expect(packagesLoadedBy(compiled("src", "cli", "program.js"))).toEqual(["commander"]);
 });
 
 test("the program has only the types of the resources, not their schemas", () => {
   // A bundle names each of its modules, and every schema imports this one.
-  const fields = "// contract/resources/fields.ts";
-  expect(readFileSync(compiled("provider", "plugin.js"), "utf8")).toContain(fields);
+  const fields = "// src/contract/resources/fields.ts";
+  expect(readFileSync(compiled("src", "provider", "plugin.js"), "utf8")).toContain(fields);
   expect(readFileSync(compiled("components", "index.js"), "utf8")).not.toContain(fields);
 });
 
@@ -105,7 +105,7 @@ function packagesIn(...path: string[]): string[] {
 }
 
 test("the provider loads what only a cluster needs with the first use", () => {
-  const loaded = packagesLoadedBy(compiled("provider", "protocol", "server.js"));
+  const loaded = packagesLoadedBy(compiled("src", "provider", "protocol", "server.js"));
   expect(loaded).toContain("@grpc/grpc-js");
   for (const name of ["ws", "yaml"]) expect(loaded).not.toContain(name);
 });

@@ -1,7 +1,7 @@
 /**
  * Many VMs of one host start in one run: a few at a time, in order, each with its full time limit.
  */
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { configOf, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { answerWell, keyPair, startScriptedHost } from "./scriptedHost";

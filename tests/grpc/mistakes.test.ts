@@ -2,8 +2,8 @@
  * The most likely mistakes of a new user that a host shows: the preview says which host, what, and
  * how to mend it. Nothing is changed.
  */
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { documented } from "../troubleshooting";
 import { configOf, hypervisor, vm } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";

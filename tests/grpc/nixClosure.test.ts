@@ -1,8 +1,8 @@
 /**
  * Closures through the provider's protocol. A recorded closure stays known if its paths are gone.
  */
-import { makeOwnershipRecord } from "../../base/ownership";
-import { DOCS } from "../../contract/manual";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { DOCS } from "../../src/contract/manual";
 import { closure as wanted, configOf, storePath } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

@@ -1,6 +1,6 @@
 /** A host's own system through the provider's protocol: operations, connections and messages. */
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

@@ -5,8 +5,8 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { makeOwnershipRecord } from "../../base/ownership";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import type { WireMap } from "../../src/base/wire";
 import { configOf } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { answerWell, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

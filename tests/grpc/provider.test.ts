@@ -1,6 +1,6 @@
-import { makeOwnershipRecord } from "../../base/ownership";
-import { SecretValue, UNKNOWN_VALUE } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { SecretValue, UNKNOWN_VALUE } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { configOf, hypervisor, storePath, vm, volume } from "./inputs";
 import { ProviderProcess, failure, urn } from "./providerProcess";
 import { MACHINE_ID, healthyFacts, keyPair, startScriptedHost } from "./scriptedHost";

@@ -10,9 +10,9 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
 import { Status } from "@pulumi/pulumi/proto/status_pb";
-import { decodeProtobufStruct, encodeProtobufStruct } from "../../provider/protocol/struct";
-import type { WireMap } from "../../base/wire";
-import { waitFor } from "../../support/progress";
+import { decodeProtobufStruct, encodeProtobufStruct } from "../../src/provider/protocol/struct";
+import type { WireMap } from "../../src/base/wire";
+import { waitFor } from "../../dev/support/progress";
 import { startEngine } from "./engine";
 import type { Engine } from "./engine";
 

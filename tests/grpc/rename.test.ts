@@ -1,6 +1,6 @@
 /** A hypervisor and a VM under a new name, through the provider's protocol. */
 import { z } from "zod";
-import { SecretValue } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

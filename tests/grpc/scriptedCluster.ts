@@ -4,12 +4,12 @@
  */
 import { X509Certificate } from "node:crypto";
 import { z } from "zod";
-import { ADMIN_ACCOUNT, ADMIN_GRANT } from "../../clients/k0s/adminAccount";
-import { makeKubeconfig } from "../../clients/k0s/kubeconfig";
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
-import type { K0sRole } from "../../contract/names";
+import { ADMIN_ACCOUNT, ADMIN_GRANT } from "../../src/clients/k0s/adminAccount";
+import { makeKubeconfig } from "../../src/clients/k0s/kubeconfig";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
+import type { K0sRole } from "../../src/contract/names";
 import { identity, startApiServer } from "../unit/clients/kube/apiServer";
 import type { Answer, ApiServer, Request } from "../unit/clients/kube/apiServer";
 import { Machines, parametersIn } from "../k0s/machines";

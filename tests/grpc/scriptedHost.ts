@@ -7,7 +7,7 @@ import { connect, createServer } from "node:net";
 import type { Socket } from "node:net";
 import { Server, utils } from "ssh2";
 import type { Connection, ServerChannel, Session } from "ssh2";
-import { assembleScript, encodeScriptStdin } from "../../clients/ssh/script";
+import { assembleScript, encodeScriptStdin } from "../../src/clients/ssh/script";
 
 /** What the host does at a step: it continues, never answers, or drops the connection. */
 export type Step = "go" | "hold" | "drop";

@@ -1,5 +1,5 @@
 /** A VM on a host: the guest is a host of its own, and each operation ends as the test wants. */
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { storePath, vm } from "./inputs";
 import type { Failure } from "./providerProcess";
 import { answerWell, hasScript, startScriptedHost } from "./scriptedHost";

@@ -1,11 +1,11 @@
 /** A host that several stacks share: their claims, and what preview and `up` refuse. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { totalmem } from "node:os";
-import { errorText } from "../../base/errors";
-import { makeOwnershipRecord } from "../../base/ownership";
-import { sharedClaimName } from "../../provider/resources/hypervisor/hostRecords";
-import type { WireValue, WireMap } from "../../base/wire";
-import { DOCS } from "../../contract/manual";
+import { errorText } from "../../src/base/errors";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { sharedClaimName } from "../../src/provider/resources/hypervisor/hostRecords";
+import type { WireValue, WireMap } from "../../src/base/wire";
+import { DOCS } from "../../src/contract/manual";
 import type { Sandbox } from "../scripts/sandbox";
 import { hypervisor } from "./inputs";
 import { failure } from "./providerProcess";

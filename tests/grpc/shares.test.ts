@@ -1,6 +1,6 @@
 /** A VM with a share whose directory is missing on its host: told before the VM stops. */
 import { mkdirSync, writeFileSync } from "node:fs";
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

@@ -4,7 +4,7 @@ import { copyFileSync, cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } fr
 import { symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { documented } from "../troubleshooting";
 
 const SCRIPT = "pulumi-resource-microvm";
@@ -22,9 +22,7 @@ function install(directory: string, dependencies: string): void {
     mkdirSync(dirname(join(directory, part)), { recursive: true });
     copyFileSync(join(checkout, part), join(directory, part));
   }
-  for (const part of ["provider", "observation", "clients", "base", "contract"]) {
-    cpSync(join(checkout, "bin", part), join(directory, "bin", part), { recursive: true });
-  }
+  cpSync(join(checkout, "bin", "src"), join(directory, "bin", "src"), { recursive: true });
   mkdirSync(dependencies, { recursive: true });
   for (const name of ["@grpc", "@pulumi", "google-protobuf", "zod"]) {
     symlinkSync(join(checkout, MODULES, name), join(dependencies, name));

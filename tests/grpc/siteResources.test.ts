@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { NOTICES_FILE_ENV } from "../../contract/notices";
-import { runSettingsVariable } from "../../contract/runSettings";
+import { NOTICES_FILE_ENV } from "../../src/contract/notices";
+import { runSettingsVariable } from "../../src/contract/runSettings";
 import { configOf, hypervisor, volume } from "./inputs";
 import { ProviderProcess, failure } from "./providerProcess";
 import { keyPair, startScriptedHost } from "./scriptedHost";

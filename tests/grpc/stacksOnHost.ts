@@ -1,5 +1,5 @@
 /** Several stacks, each with its own provider process, on one host in a sandbox. */
-import { SecretValue } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
 import { Sandbox } from "../scripts/sandbox";
 import { startSandboxHost } from "../scripts/sandboxHost";
 import type { SandboxHost } from "../scripts/sandboxHost";

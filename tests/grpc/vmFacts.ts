@@ -1,5 +1,5 @@
 /** Facts of a host with VMs in a given state, and of a guest. */
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
 import { storePath } from "./inputs";
 import { urn as urnOf } from "./providerProcess";
 import { healthyFacts } from "./scriptedHost";

@@ -1,9 +1,9 @@
 /** The API and the etcd of the cluster that machines.ts models. */
 import { z } from "zod";
-import { isController, isWorker } from "../../contract/names";
-import { ProviderError } from "../../base/errors";
-import { quorumSize } from "../../clients/k0s/members";
-import type { KubeApiRequest } from "../../clients/kube/connection";
+import { isController, isWorker } from "../../src/contract/names";
+import { ProviderError } from "../../src/base/errors";
+import { quorumSize } from "../../src/clients/k0s/members";
+import type { KubeApiRequest } from "../../src/clients/kube/connection";
 import type { System } from "./machines";
 import { Objects, refusal } from "./objects";
 

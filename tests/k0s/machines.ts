@@ -5,11 +5,11 @@
  */
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { isController } from "../../contract/names";
-import type { K0sRole } from "../../contract/names";
-import { ProviderError } from "../../base/errors";
-import { dummyJoinToken } from "../../clients/k0s/joinToken";
-import { checkout } from "../../lab/paths";
+import { isController } from "../../src/contract/names";
+import type { K0sRole } from "../../src/contract/names";
+import { ProviderError } from "../../src/base/errors";
+import { dummyJoinToken } from "../../src/clients/k0s/joinToken";
+import { checkout } from "../../dev/lab/paths";
 import { healthyFacts } from "../grpc/scriptedHost";
 import { CLAIM, guestFacts } from "../grpc/vmFacts";
 import { identity } from "../unit/clients/kube/apiServer";

@@ -1,8 +1,8 @@
 /** The objects of the modelled API other than nodes, members of etcd and leases. */
-import { parseKubeObject } from "../../clients/kube/objectClient";
-import type { KubeObject } from "../../clients/kube/objectClient";
-import { parseDisruptionBudget, parsePod, selects } from "../../clients/kube/objects";
-import { isJsonMap } from "../../contract/json";
+import { parseKubeObject } from "../../src/clients/kube/objectClient";
+import type { KubeObject } from "../../src/clients/kube/objectClient";
+import { parseDisruptionBudget, parsePod, selects } from "../../src/clients/kube/objects";
+import { isJsonMap } from "../../src/contract/json";
 
 const API = /^\/(?:api\/v1|apis\/[^/]+\/[^/]+)/;
 /** What follows the API: the namespace, the kind, the name, and a part such as `log`. */

@@ -1,7 +1,7 @@
 /** Ways to delete a claim that no forecast of a commit can see. */
-import type { PvcName } from "../../clients/kube/volumes";
-import { pvcApiPath } from "../../clients/kube/volumes";
-import { helmMerge } from "../../gitops/tree/json";
+import type { PvcName } from "../../src/clients/kube/volumes";
+import { pvcApiPath } from "../../src/clients/kube/volumes";
+import { helmMerge } from "../../src/gitops/tree/json";
 import { claimOf, soon, statefulSetOf } from "./storage";
 import type { Storage } from "./storage";
 

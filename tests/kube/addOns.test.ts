@@ -1,6 +1,6 @@
 /** Add-ons as people configure them, from the site to the objects in the cluster. */
 import { stringify } from "yaml";
-import { ensureAddOn } from "../../lab/kubernetes/ensure";
+import { ensureAddOn } from "../../dev/lab/kubernetes/ensure";
 import { followProcedure, followRemedy } from "../remedies/follow";
 import { soakDescribe, soakTest } from "../selection";
 import { MONITOR, serveCharts } from "./addOns/charts";

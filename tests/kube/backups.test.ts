@@ -1,12 +1,12 @@
 /** The resource `Backups`, with a real API server, restic and S3 server. */
 import * as fs from "node:fs";
-import { errorText } from "../../base/errors";
-import { buildHolderSpec } from "../../clients/backups/holder";
-import { BACKUP_MAPS_API, readBackupSettings } from "../../clients/backups/installation";
-import { Applier } from "../../clients/kube/apply";
-import { BACKUP_USER } from "../../contract/backups";
-import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { HostPool } from "../../provider/lifecycle/pool";
+import { errorText } from "../../src/base/errors";
+import { buildHolderSpec } from "../../src/backups/clients/holder";
+import { BACKUP_MAPS_API, readBackupSettings } from "../../src/backups/clients/installation";
+import { Applier } from "../../src/clients/kube/apply";
+import { BACKUP_USER } from "../../src/backups/contract/backups";
+import { OWN_FIELD_MANAGER } from "../../src/contract/names";
+import { HostPool } from "../../src/provider/lifecycle/pool";
 import { KEYS, PASSWORD, cluster, dataOf, deadBucket, hosts, inBucket } from "./backupSite";
 import { restic, site, stack, upload } from "./backupSite";
 import { limits } from "./cluster";

@@ -5,11 +5,11 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { delimiter } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { z } from "zod";
-import { withPrivateDirectory } from "../../base/privateDirectory";
-import { Restic } from "../../clients/backups/restic";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
-import { createRepository, requireUsable } from "../../operations/setup/backups/repositories";
-import { messageWithRemedy } from "../../operations/terminal/errors";
+import { withPrivateDirectory } from "../../src/base/privateDirectory";
+import { Restic } from "../../src/backups/clients/restic";
+import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
+import { createRepository, requireUsable } from "../../src/backups/commands/setup/repositories";
+import { messageWithRemedy } from "../../src/commands/terminal/errors";
 
 const KEYS = { AWS_ACCESS_KEY_ID: "id", AWS_SECRET_ACCESS_KEY: "key", RESTIC_PASSWORD: "tests" };
 const stored = new Map<string, Buffer>();

@@ -5,7 +5,7 @@ import { createServer } from "node:http";
 import type { Server } from "node:http";
 import { basename, join } from "node:path";
 import { promisify } from "node:util";
-import type { ChartLogin } from "../../contract/resources/seed";
+import type { ChartLogin } from "../../src/contract/resources/seed";
 
 const CHART = (version: string): string => `apiVersion: v2
 name: demo

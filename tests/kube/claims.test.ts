@@ -1,6 +1,6 @@
 /** The commands `pvc` and `backup`, with the real agent and restic: claims/harness.ts. */
-import type { PersistentVolume } from "../../clients/kube/volumes";
-import type { Terminal } from "../../operations/terminal/terminal";
+import type { PersistentVolume } from "../../src/clients/kube/volumes";
+import type { Terminal } from "../../src/commands/terminal/terminal";
 import { testWholeApps } from "./claims/apps";
 import { testBackups, testWholeSite } from "./claims/backups";
 import { testChoiceOfSnapshot } from "./claims/choice";
@@ -13,28 +13,28 @@ import { testRecoveries } from "./claims/recoveries";
 import { testRestores } from "./claims/restores";
 
 // There is no stack, and no machine to log in to.
-jest.mock("../../operations/pulumi/selection", () => ({ resolveStack: () => ({}) }));
-jest.mock("../../operations/stack/cluster", () => ({
+jest.mock("../../src/commands/pulumi/selection", () => ({ resolveStack: () => ({}) }));
+jest.mock("../../src/commands/stack/cluster", () => ({
   withStackCluster: (_terminal: Terminal, _flags: unknown, work: (cluster: object) => unknown) =>
     work({ context: mockCluster.context.getStore(), caFingerprint: "AB" }),
 }));
-jest.mock("../../observation/backupAgent", () => ({
-  ...jest.requireActual<object>("../../observation/backupAgent"),
+jest.mock("../../src/backups/observation/agent", () => ({
+  ...jest.requireActual<object>("../../src/backups/observation/agent"),
   openBackupAgents: ({ agents }: TestContext) => agents,
 }));
-jest.mock("../../operations/backups/cluster/backup", () => ({
+jest.mock("../../src/backups/commands/cluster/backup", () => ({
   backUpClusterAndReport: (terminal: Terminal) => mockCluster.backUpItself(terminal),
 }));
-jest.mock("../../observation/apps", () => ({
+jest.mock("../../src/observation/apps", () => ({
   isVolumeDataGone: (_: unknown, { metadata }: PersistentVolume) =>
     mockCluster.goneVolumes.has(metadata.name),
 }));
-// The ending needs both. tests/unit/operations/ending has its cases, and the drill runs it.
-jest.mock("../../operations/ending/baseline", () => ({ takeBaseline: () => undefined }));
-jest.mock("../../operations/ending/ending", () => ({ endCommand: () => 0 }));
+// The ending needs both. tests/unit/commands/ending has its cases, and the drill runs it.
+jest.mock("../../src/commands/ending/baseline", () => ({ takeBaseline: () => undefined }));
+jest.mock("../../src/commands/ending/ending", () => ({ endCommand: () => 0 }));
 // The results must not depend on how full the disk of this machine is.
-jest.mock("../../provider/agent/room", () => ({
-  ...jest.requireActual<object>("../../provider/agent/room"),
+jest.mock("../../src/backups/agent/room", () => ({
+  ...jest.requireActual<object>("../../src/backups/agent/room"),
   spareBytes: () => mockCluster.spareBytes,
   whileRoomLasts: (_: string, work: (isFull: AbortSignal) => unknown) =>
     work(new AbortController().signal),

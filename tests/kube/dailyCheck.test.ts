@@ -5,11 +5,11 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
-import { Restic } from "../../clients/backups/restic";
-import { retentionSchema } from "../../contract/backups";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
-import { hoursAgo, snapshotsOf } from "../unit/clients/backups/bucket";
-import { IDENTITY, VOLUME, checkedSite } from "../unit/provider/agent/checkedSite";
+import { Restic } from "../../src/backups/clients/restic";
+import { retentionSchema } from "../../src/backups/contract/backups";
+import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
+import { hoursAgo, snapshotsOf } from "../unit/backups/clients/bucket";
+import { IDENTITY, VOLUME, checkedSite } from "../unit/backups/agent/checkedSite";
 import { createEmptyRepository } from "./emptyRepository";
 
 const scratch = fs.mkdtempSync(join(tmpdir(), "check-"));

@@ -2,11 +2,11 @@
 import { X509Certificate } from "node:crypto";
 import { renameSync } from "node:fs";
 import { join } from "node:path";
-import { errorText } from "../../base/errors";
-import { sha256 } from "../../base/hash";
-import { kustomizationPath } from "../../clients/flux/fluxObjects";
-import { freePorts } from "../../lab/machines/freePorts";
-import { ensureAddOn } from "../../lab/kubernetes/ensure";
+import { errorText } from "../../src/base/errors";
+import { sha256 } from "../../src/base/hash";
+import { kustomizationPath } from "../../src/clients/flux/fluxObjects";
+import { freePorts } from "../../dev/lab/machines/freePorts";
+import { ensureAddOn } from "../../dev/lab/kubernetes/ensure";
 import type { Program } from "../scripts/stack";
 import { soakDescribe, soakTest } from "../selection";
 import { identity } from "../unit/clients/kube/apiServer";

@@ -1,7 +1,7 @@
 /** An empty repository of restic. Its key takes no time to derive, unlike one of `restic init`. */
 import { cpSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 
 const FIXTURE = join(checkout, "tests", "fixtures", "claim-backups", "repository");
 

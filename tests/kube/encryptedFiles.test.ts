@@ -1,11 +1,11 @@
 /** The check of encrypted files before a push, with the real sops and kustomize. */
 import { execFileSync } from "node:child_process";
 import { delimiter, join } from "node:path";
-import { ageRecipientsOf } from "../../gitops/decryption";
-import { forecast } from "../../gitops/forecast/forecast";
-import { PROGRAMS } from "../../gitops/tree/commands";
-import { loadGitOps } from "../../gitops/readGitOps";
-import { addOnDirectory, ensureAddOn, ensureK0s, k0sDirectory } from "../../lab/kubernetes/ensure";
+import { ageRecipientsOf } from "../../src/gitops/decryption";
+import { forecast } from "../../src/gitops/forecast/forecast";
+import { PROGRAMS } from "../../src/gitops/tree/commands";
+import { loadGitOps } from "../../src/gitops/readGitOps";
+import { addOnDirectory, ensureAddOn, ensureK0s, k0sDirectory } from "../../dev/lab/kubernetes/ensure";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 
 const BUILD_TIMEOUT_MS = 7_200_000;

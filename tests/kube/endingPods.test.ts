@@ -3,19 +3,19 @@
  * whether the pod would come back, and whether a deleted PVC goes with it.
  */
 import type { Server } from "node:net";
-import { errorText } from "../../base/errors";
-import { KubeRestClient, parseKubeObject } from "../../clients/kube/objectClient";
-import { pvcApiPath, pvcTitle } from "../../clients/kube/volumes";
-import type { PvcName } from "../../clients/kube/volumes";
-import { NOTHING_CONFIRMED } from "../../contract/confirmation";
-import type { JsonMap } from "../../gitops/tree/json";
-import { takeSnapshotOfApp } from "../../observation/judge/snapshot";
-import { removeLostMembers } from "../../provider/commands/recover";
+import { errorText } from "../../src/base/errors";
+import { KubeRestClient, parseKubeObject } from "../../src/clients/kube/objectClient";
+import { pvcApiPath, pvcTitle } from "../../src/clients/kube/volumes";
+import type { PvcName } from "../../src/clients/kube/volumes";
+import { NOTHING_CONFIRMED } from "../../src/contract/confirmation";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { takeSnapshotOfApp } from "../../src/observation/judge/snapshot";
+import { removeLostMembers } from "../../src/recovery/provider/recover";
 import {
   findClaimLosses,
   findReplacementObstacles,
   requirePodsMayEnd,
-} from "../../provider/rollout/endingPods";
+} from "../../src/provider/rollout/endingPods";
 import { node } from "../unit/provider/clusterStandIns";
 import { contextOf } from "../unit/provider/context";
 import { limits, startCluster } from "./cluster";

@@ -3,11 +3,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CopyStackBackend, Locked } from "../../operations/lock/backend";
-import { CopyLeases } from "../../operations/copies/leases";
-import { cancelKilledUpdate } from "../../operations/lock/leftLocks";
-import { runEngine } from "../../operations/pulumi/engine";
-import { ensureEngine, pathWithEngine } from "../../lab/install/engine";
+import { CopyStackBackend, Locked } from "../../src/commands/lock/backend";
+import { CopyLeases } from "../../src/temporaryClusters/commands/leases";
+import { cancelKilledUpdate } from "../../src/commands/lock/leftLocks";
+import { runEngine } from "../../src/commands/pulumi/engine";
+import { ensureEngine, pathWithEngine } from "../../dev/lab/install/engine";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-engine-"));
 const STATE = join(directory, ".pulumi/stacks/site/dev-1.json");

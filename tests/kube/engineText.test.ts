@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ensureEngine, pathWithEngine } from "../../lab/install/engine";
-import { checkout } from "../../lab/paths";
+import { ensureEngine, pathWithEngine } from "../../dev/lab/install/engine";
+import { checkout } from "../../dev/lab/paths";
 
 const TEMPLATE = "<{% url 'stop' %}>";
 const PROGRAM = `

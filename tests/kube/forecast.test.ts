@@ -1,10 +1,10 @@
 /** The forecast of a commit, compared with what the real controllers of Flux then do. */
 import { isDeepStrictEqual } from "node:util";
-import { ApiFailure } from "../../clients/kube/failure";
-import { fluxPlanLines } from "../../contract/fluxPlanText";
-import { MAX_DRY_RUNS } from "../../gitops/forecast/applications";
-import { forecast } from "../../gitops/forecast/forecast";
-import type { FluxForecast } from "../../gitops/forecast/forecast";
+import { ApiFailure } from "../../src/clients/kube/failure";
+import { fluxPlanLines } from "../../src/contract/fluxPlanText";
+import { MAX_DRY_RUNS } from "../../src/gitops/forecast/applications";
+import { forecast } from "../../src/gitops/forecast/forecast";
+import type { FluxForecast } from "../../src/gitops/forecast/forecast";
 import {
   HELM_RELEASE,
   KUSTOMIZATION,
@@ -12,14 +12,14 @@ import {
   RESOURCE_SET,
   fluxInventory,
   ownerOf,
-} from "../../gitops/forecast/inventory";
-import { LiveCluster } from "../../gitops/forecast/live";
-import { dig, mapAt, helmMerge, textAt } from "../../gitops/tree/json";
-import type { JsonMap } from "../../gitops/tree/json";
-import { apiGroup, kubeKey, objectLabel } from "../../gitops/tree/objects";
-import { withTree } from "../../gitops/tree/tree";
-import { RealFlux } from "../../lab/realFlux/controllers";
-import { FluxTree } from "../../lab/realFlux/tree";
+} from "../../src/gitops/forecast/inventory";
+import { LiveCluster } from "../../src/gitops/forecast/live";
+import { dig, mapAt, helmMerge, textAt } from "../../src/gitops/tree/json";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { apiGroup, kubeKey, objectLabel } from "../../src/gitops/tree/objects";
+import { withTree } from "../../src/gitops/tree/tree";
+import { RealFlux } from "../../dev/lab/realFlux/controllers";
+import { FluxTree } from "../../dev/lab/realFlux/tree";
 import { sample, stepsUpTo } from "../sample";
 import { SELECTION, soakTest } from "../selection";
 import { deleteRandomClaims } from "./gitops/randomClaims";

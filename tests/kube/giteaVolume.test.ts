@@ -4,17 +4,17 @@
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import type { WireMap } from "../../base/wire";
-import { HostPool } from "../../provider/lifecycle/pool";
-import { openWorkerDisks } from "../../observation/workerDisks";
-import { readRetention } from "../../operations/stack/releasedVolumes";
+import type { WireMap } from "../../src/base/wire";
+import { HostPool } from "../../src/provider/lifecycle/pool";
+import { openWorkerDisks } from "../../src/observation/workerDisks";
+import { readRetention } from "../../src/pvcs/commands/releasedVolumes";
 import { soakTest } from "../selection";
 import { Seeds, bound } from "./seeds";
 import { Storage, soon } from "./storage";
 
-jest.mock("../../observation/workerDisks");
+jest.mock("../../src/observation/workerDisks");
 
-const CHART = join(__dirname, "../../lab/gitops/charts/gitea");
+const CHART = join(__dirname, "../../dev/lab/gitops/charts/gitea");
 const CLAIM = { namespace: "gitea", name: "gitea-shared-storage" };
 
 let seeds: Seeds;

@@ -1,7 +1,7 @@
 /** The age key of `init --gitops` in the commands of the guides, with the real sops and age. */
 import { execFileSync } from "node:child_process";
 import { delimiter } from "node:path";
-import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
+import { ensureAddOn, ensureK0s } from "../../dev/lab/kubernetes/ensure";
 import { blocks, read } from "../documents";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 

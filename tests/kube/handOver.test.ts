@@ -1,7 +1,7 @@
 /** A seed and Flux: from when its HelmRelease exists, nothing of it is changed here. */
-import { InitFailed } from "../../base/errors";
-import { Applier } from "../../clients/kube/apply";
-import type { WireMap } from "../../base/wire";
+import { InitFailed } from "../../src/base/errors";
+import { Applier } from "../../src/clients/kube/apply";
+import type { WireMap } from "../../src/base/wire";
 import { soakTest } from "../selection";
 import { limits, settle } from "./cluster";
 import { makeKind } from "./kinds";

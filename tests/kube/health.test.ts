@@ -1,8 +1,8 @@
 /** Troubles of the real Flux: what a preview, `up` and `status` say, and their remedies. */
-import { parseProviderConfig } from "../../base/parseConfig";
-import { tabulateStack } from "../../operations/status/findings/observedStack";
-import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
-import { StackHosts } from "../../operations/stack/stackHosts";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { tabulateStack } from "../../src/commands/status/findings/observedStack";
+import { ensureAddOn, ensureK0s } from "../../dev/lab/kubernetes/ensure";
+import { StackHosts } from "../../src/commands/stack/stackHosts";
 import { soakTest } from "../selection";
 import { MANIFESTS, PASSWORD, startPlatform } from "./gitops/platform";
 import type { Platform, Site } from "./gitops/platform";

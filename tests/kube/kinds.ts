@@ -1,5 +1,5 @@
 /** Kinds of other projects in the API server, without their schemas. */
-import { crdEstablishedGate } from "../../clients/readiness/platform";
+import { crdEstablishedGate } from "../../src/clients/readiness/platform";
 import type { Cluster } from "./cluster";
 import { until } from "./seeds";
 

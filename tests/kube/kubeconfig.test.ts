@@ -2,14 +2,14 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { ADMIN_ACCOUNT, AdminAccount } from "../../clients/k0s/adminAccount";
+import { ADMIN_ACCOUNT, AdminAccount } from "../../src/clients/k0s/adminAccount";
 import {
   kubeconfigAccount,
   kubeconfigValidity,
   makeKubeconfig,
-} from "../../clients/k0s/kubeconfig";
-import { ensureKubernetes } from "../../lab/kubernetes/ensure";
-import { attempt } from "../../support/command";
+} from "../../src/clients/k0s/kubeconfig";
+import { ensureKubernetes } from "../../dev/lab/kubernetes/ensure";
+import { attempt } from "../../dev/support/command";
 import { identity } from "../unit/clients/kube/apiServer";
 import { limits, startCluster } from "./cluster";
 import type { Cluster } from "./cluster";

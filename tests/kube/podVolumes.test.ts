@@ -1,7 +1,7 @@
 /** What a worker reads of its pods and reports on its Node, with kubectl and an API server. */
-import { parseDiskReportList } from "../../clients/kube/diskReport";
-import { assembleScript } from "../../clients/ssh/script";
-import { run } from "../../support/command";
+import { parseDiskReportList } from "../../src/clients/kube/diskReport";
+import { assembleScript } from "../../src/clients/ssh/script";
+import { run } from "../../dev/support/command";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 import { NODE, Storage, claimOf } from "./storage";

@@ -1,11 +1,11 @@
-/** GitSeed against the real Gitea. lab/contract/gitea compares the stand-in with it. */
+/** GitSeed against the real Gitea. dev/lab/contract/gitea compares the stand-in with it. */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { GiteaProgram } from "../../lab/gitea/program";
-import { addOnDirectory, ensureAddOn } from "../../lab/kubernetes/ensure";
-import { gitSeedResource } from "../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../contract/resources/gitSeed";
+import { GiteaProgram } from "../../dev/lab/gitea/program";
+import { addOnDirectory, ensureAddOn } from "../../dev/lab/kubernetes/ensure";
+import { gitSeedResource } from "../../src/provider/resources/gitSeed";
+import type { Inputs, State } from "../../src/contract/resources/gitSeed";
 import {
   ClusterStandIn,
   PASSWORD,

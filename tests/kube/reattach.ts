@@ -1,8 +1,8 @@
 /** `reattach` of one name, without its command line. */
-import type { Limits } from "../../base/wait";
-import type { KubeRequestSender } from "../../clients/kube/objectClient";
-import { reattachVolumes } from "../../operations/backups/volumes/reattach";
-import type { ReattachDialog, ReattachTarget } from "../../operations/backups/volumes/reattach";
+import type { Limits } from "../../src/base/wait";
+import type { KubeRequestSender } from "../../src/clients/kube/objectClient";
+import { reattachVolumes } from "../../src/pvcs/commands/reattach/reattach";
+import type { ReattachDialog, ReattachTarget } from "../../src/pvcs/commands/reattach/reattach";
 
 export type ReattachRequest = ReattachTarget & Partial<ReattachDialog>;
 

@@ -2,8 +2,8 @@
 import { spawn } from "node:child_process";
 import { createServer, request } from "node:http";
 import { createInterface } from "node:readline";
-import { builtProgram } from "../../lab/install/goModule";
-import type { ChartLogin } from "../../contract/resources/seed";
+import { builtProgram } from "../../dev/lab/install/goModule";
+import type { ChartLogin } from "../../src/contract/resources/seed";
 
 const PROGRAM = {
   module: "programs",

@@ -2,13 +2,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { groupByClaim } from "../../clients/backups/receipts";
-import { Restic } from "../../clients/backups/restic";
-import { chooseClaimSnapshotsToForget } from "../../clients/backups/retention";
-import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../contract/backups";
-import { parseVmMarks } from "../../contract/vmMarks";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
-import { RECORDED_MARKS, REPOSITORIES, unpackRecordedBucket } from "../../lab/release/bucket";
+import { groupByClaim } from "../../src/backups/clients/receipts";
+import { Restic } from "../../src/backups/clients/restic";
+import { chooseClaimSnapshotsToForget } from "../../src/backups/clients/retention";
+import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../src/backups/contract/backups";
+import { parseVmMarks } from "../../src/recovery/contract/vmMarks";
+import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
+import { RECORDED_MARKS, REPOSITORIES, unpackRecordedBucket } from "../../dev/lab/release/bucket";
 import { listClaimSnapshots } from "../claimSnapshots";
 import { releasesWith } from "../releases";
 

@@ -1,9 +1,9 @@
 /** The remedies and procedures of GitOps, each followed to an empty preview. */
 import { join } from "node:path";
 import { stringify } from "yaml";
-import { REQUESTED_AT } from "../../clients/flux/fluxObjects";
-import type { GiteaProgram } from "../../lab/gitea/program";
-import { ensureAddOn, ensureK0s } from "../../lab/kubernetes/ensure";
+import { REQUESTED_AT } from "../../src/clients/flux/fluxObjects";
+import type { GiteaProgram } from "../../dev/lab/gitea/program";
+import { ensureAddOn, ensureK0s } from "../../dev/lab/kubernetes/ensure";
 import { followProcedure, followRemedy } from "../remedies/follow";
 import type { Step } from "../remedies/follow";
 import { soakDescribe } from "../selection";

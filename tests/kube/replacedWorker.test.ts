@@ -9,11 +9,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { parse, stringify } from "yaml";
-import { pause } from "../../base/wait";
-import { assembleScript } from "../../clients/ssh/script";
-import { testIdentity } from "../../lab/kubernetes/apiServer";
-import { ensureKubernetes } from "../../lab/kubernetes/ensure";
-import { reserveNodeName } from "../../provider/resources/k0sNode/nameHolder";
+import { pause } from "../../src/base/wait";
+import { assembleScript } from "../../src/clients/ssh/script";
+import { testIdentity } from "../../dev/lab/kubernetes/apiServer";
+import { ensureKubernetes } from "../../dev/lab/kubernetes/ensure";
+import { reserveNodeName } from "../../src/recovery/provider/nameHolder";
 import { startCluster } from "./cluster";
 import type { Cluster } from "./cluster";
 

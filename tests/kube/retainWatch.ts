@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { assembleScript } from "../../clients/ssh/script";
+import { assembleScript } from "../../src/clients/ssh/script";
 
 /** Returns the function that ends it. `env` has the PATH and the KUBECONFIG of kubectl. */
 export function startRetainWatch(env: NodeJS.ProcessEnv): () => void {

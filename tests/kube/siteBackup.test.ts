@@ -6,9 +6,9 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { z } from "zod";
-import { digestWorkingFiles } from "../../clients/git/workingFiles";
-import { UNREADABLE_FILES } from "../../contract/siteBackup";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
+import { digestWorkingFiles } from "../../src/backups/clients/workingFiles";
+import { UNREADABLE_FILES } from "../../src/backups/contract/siteBackup";
+import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
 import { Stack } from "../scripts/stack";
 import type { Program } from "../scripts/stack";
 

@@ -16,22 +16,22 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { PollAgain, poll } from "../../base/wait";
-import { Applier, applyObjectSchema } from "../../clients/kube/apply";
-import { ifNotFound } from "../../clients/kube/failure";
-import { KubeRestClient } from "../../clients/kube/objectClient";
-import type { KubeRequestSender } from "../../clients/kube/objectClient";
+import { PollAgain, poll } from "../../src/base/wait";
+import { Applier, applyObjectSchema } from "../../src/clients/kube/apply";
+import { ifNotFound } from "../../src/clients/kube/failure";
+import { KubeRestClient } from "../../src/clients/kube/objectClient";
+import type { KubeRequestSender } from "../../src/clients/kube/objectClient";
 import {
   pvcApiPath,
   getPvc,
   getPersistentVolume,
   isVolumeReleased,
-} from "../../clients/kube/volumes";
-import type { PvcName } from "../../clients/kube/volumes";
-import type { JsonMap } from "../../gitops/tree/json";
-import { run } from "../../support/command";
-import { THRIFTY_GO } from "../../lab/kubernetes/apiServer";
-import { ensureK0s } from "../../lab/kubernetes/ensure";
+} from "../../src/clients/kube/volumes";
+import type { PvcName } from "../../src/clients/kube/volumes";
+import type { JsonMap } from "../../src/gitops/tree/json";
+import { run } from "../../dev/support/command";
+import { THRIFTY_GO } from "../../dev/lab/kubernetes/apiServer";
+import { ensureK0s } from "../../dev/lab/kubernetes/ensure";
 import { limits } from "./cluster";
 
 const CONTROLLERS = [

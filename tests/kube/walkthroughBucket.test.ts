@@ -2,10 +2,10 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { ensureRestic } from "../../lab/kubernetes/backupPrograms";
-import { checkout } from "../../lab/paths";
-import { OBJECT_STORE_KEY, ensureObjectStore } from "../../lab/standIns/objectStore";
-import { run } from "../../support/command";
+import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
+import { checkout } from "../../dev/lab/paths";
+import { OBJECT_STORE_KEY, ensureObjectStore } from "../../dev/lab/standIns/objectStore";
+import { run } from "../../dev/support/command";
 
 const BUILD_TIMEOUT_MS = 3_600_000;
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-bucket-"));
@@ -13,7 +13,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 
 const START = `
 const { execSync } = require("node:child_process");
-const { Bucket } = require(${JSON.stringify(join(checkout, "bin/lab/walkthrough/bucket"))});
+const { Bucket } = require(${JSON.stringify(join(checkout, "bin/dev/lab/walkthrough/bucket"))});
 execSync("ip link set lo up");
 const bucket = new Bucket(process.cwd());`;
 

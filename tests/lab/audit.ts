@@ -1,6 +1,6 @@
-/** What the API servers of the lab did, by their audit logs: lab/flake/scripts/k0s/audit.yaml. */
+/** What the API servers of the lab did, by their audit logs: dev/lab/flake/scripts/k0s/audit.yaml. */
 import { z } from "zod";
-import { ADMIN_ACCOUNT } from "../../clients/k0s/adminAccount";
+import { ADMIN_ACCOUNT } from "../../src/clients/k0s/adminAccount";
 import { on } from "./lab";
 
 const LOG = "/var/log/k0s-audit.log";

@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execute, lab, ok, start } from "./lab";
 import { terminate } from "./kill";
-import { FLUX_NAMESPACE, FLUX_SYNC } from "../../gitops/tree/pulumiObjects";
+import { FLUX_NAMESPACE, FLUX_SYNC } from "../../src/gitops/tree/pulumiObjects";
 
 const GITEA_PORT = 3000;
 const LOCAL_PORT = 13_000;

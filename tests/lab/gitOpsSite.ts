@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { terminate } from "./kill";
 import { STACK, execute, lab, ok, start } from "./lab";
 import type { Started } from "./lab";
@@ -27,7 +27,7 @@ export class LabGitOps {
     const charts = join(this.directory, "charts");
     await execute("helm", "package", ...directories, "--destination", charts);
     await execute("helm", "repo", "index", charts);
-    const program = join(checkout, "lab", "standIns", "chartRepository.mjs");
+    const program = join(checkout, "dev", "lab", "standIns", "chartRepository.mjs");
     this.server = start(["exec", "node", program, charts, String(PORT)], "", 0);
     await this.server.printed(/serving/);
   }
@@ -62,7 +62,7 @@ export const servedChart = (name: string, version: string): object => ({
   version,
 });
 
-export const GITEA_CHART = join(checkout, "lab", "gitops", "charts", "gitea");
+export const GITEA_CHART = join(checkout, "dev", "lab", "gitops", "charts", "gitea");
 
 export const giteaChart = (): object => labChart("gitea");
 

@@ -1,4 +1,4 @@
-import { HEARTBEAT_TAG } from "../../operations/lock/markers";
+import { HEARTBEAT_TAG } from "../../src/commands/lock/markers";
 
 /** Lets the locks of killed commands end after one second instead of two minutes. */
 export async function shortenSilence(pulumi: (...words: string[]) => Promise<string>) {

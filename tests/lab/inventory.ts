@@ -2,11 +2,11 @@
 import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { Ansible } from "../../bench/ansible";
-import { labKey } from "../../lab/machines/keys";
-import { HOSTS } from "../../lab/machines/network";
-import { hostKey, sshConfigFile } from "../../lab/machines/ssh";
-import { sshFingerprint, sshKeyBlob } from "../../clients/ssh/hostKey";
+import { Ansible } from "../../dev/bench/ansible";
+import { labKey } from "../../dev/lab/machines/keys";
+import { HOSTS } from "../../dev/lab/machines/network";
+import { hostKey, sshConfigFile } from "../../dev/lab/machines/ssh";
+import { sshFingerprint, sshKeyBlob } from "../../src/clients/ssh/hostKey";
 import { writeSetUpPrograms } from "../setUpPrograms";
 import { MAIN, execute } from "./lab";
 

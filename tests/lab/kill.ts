@@ -25,7 +25,7 @@ export function processesBelow(root: number, text: string): number[] {
     .map(({ pid }) => pid);
 }
 
-export const PROVIDER = "provider/main.js";
+export const PROVIDER = "src/provider/main.js";
 export const ENGINE = "pulumi up";
 
 /** Sends a signal. False if the process has ended. */

@@ -7,17 +7,17 @@ import { existsSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { z } from "zod";
-import { CONSENT_ENV } from "../../contract/consent";
-import { backend, labEnvironment } from "../../lab/stack/environment";
-import { inOperator } from "../../lab/machines/network";
-import { checkout } from "../../lab/paths";
-import { WITHOUT_PASSPHRASE } from "../../lab/standIns/keyService";
+import { CONSENT_ENV } from "../../src/contract/consent";
+import { backend, labEnvironment } from "../../dev/lab/stack/environment";
+import { inOperator } from "../../dev/lab/machines/network";
+import { checkout } from "../../dev/lab/paths";
+import { WITHOUT_PASSPHRASE } from "../../dev/lab/standIns/keyService";
 import { SOAK } from "../selection";
-import { growingPause } from "../../support/progress";
-import { sshCommand, sshTarget } from "../../lab/machines/ssh";
-import { shortName } from "../../lab/walkthrough/stage";
+import { growingPause } from "../../dev/support/progress";
+import { sshCommand, sshTarget } from "../../dev/lab/machines/ssh";
+import { shortName } from "../../dev/lab/walkthrough/stage";
 
-const CLI = join(checkout, "bin", "lab", "cli.js");
+const CLI = join(checkout, "bin", "dev", "lab", "cli.js");
 /** The program `pulumi-microvm`. */
 export const MAIN = join(checkout, "bin", "cli", "main.js");
 /** Less than the time limit of a test: setup.ts. */

@@ -1,6 +1,6 @@
 /** Loses parts of the lab's site, and recovers as a user does who reads only the screens. */
-import { cutPower, rebootHost, renewHost } from "../../lab/machines/hosts";
-import { HOSTS } from "../../lab/machines/network";
+import { cutPower, rebootHost, renewHost } from "../../dev/lab/machines/hosts";
+import { HOSTS } from "../../dev/lab/machines/network";
 import {
   STACK,
   STACK_NAME,

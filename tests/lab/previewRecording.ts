@@ -6,9 +6,9 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { NOTICES_FILE_ENV } from "../../contract/notices";
-import type { PulumiRunOutput } from "../../operations/pulumi/engine";
-import { checkout } from "../../lab/paths";
+import { NOTICES_FILE_ENV } from "../../src/contract/notices";
+import type { PulumiRunOutput } from "../../src/commands/pulumi/engine";
+import { checkout } from "../../dev/lab/paths";
 import { STACK, STACK_NAME, lab } from "./lab";
 
 /** Runs a preview as `pulumi-microvm preview` does, and returns what it wrote. */

@@ -1,6 +1,6 @@
 /**
  * Chooses the lab of a Jest worker, before a test file reads the environment. Workers run at the
- * same time, so each has a lab and a stack of its own. lab/suites/suite.ts starts them.
+ * same time, so each has a lab and a stack of its own. dev/lab/suites/suite.ts starts them.
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
@@ -26,6 +26,6 @@ jest.setTimeout(1_200_000);
 beforeAll(async () => {
   // A recorder, such as gitops/readme.record.ts, works in the lab of `npm run lab`.
   if (expect.getState().testPath?.endsWith(".test.ts") !== true) return;
-  const cli = join(__dirname, "..", "..", "bin", "lab", "cli.js");
+  const cli = join(__dirname, "..", "..", "bin", "dev", "lab", "cli.js");
   await promisify(execFile)(process.execPath, [cli, "reset"], { env: process.env });
 });

@@ -6,8 +6,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isMap, type Document } from "yaml";
 import { z } from "zod";
-import { checkout } from "../../lab/paths";
-import { addModulesToFlake } from "../../lab/stack/site";
+import { checkout } from "../../dev/lab/paths";
+import { addModulesToFlake } from "../../dev/lab/stack/site";
 import { plainLabSite } from "../siteFiles";
 import { STACK, ok, prepareStack, pulumi, up } from "./lab";
 
@@ -23,7 +23,7 @@ export class FlakeCopy {
   }
 
   reset(): void {
-    cpSync(join(checkout, "lab", "flake"), this.directory, { recursive: true });
+    cpSync(join(checkout, "dev", "lab", "flake"), this.directory, { recursive: true });
   }
 
   /** Hypervisors, and VMs with IPv6 or in a named network, get what our modules generate. */
@@ -131,7 +131,7 @@ export class SiteCopy {
    */
   set(changes: Record<string, unknown>): Promise<void> {
     const document = labSite(this.withCluster);
-    document.set("flake", `path:${join(checkout, "lab", "flake")}`);
+    document.set("flake", `path:${join(checkout, "dev", "lab", "flake")}`);
     for (const [path, value] of Object.entries({ ...this.always, ...changes })) {
       if (value === undefined) document.deleteIn(path.split("."));
       else document.setIn(path.split("."), document.createNode(value));

@@ -2,10 +2,10 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { MAIN, STACK, execute } from "./lab";
 
-const RECORDER = join(checkout, "bin", "bench", "traffic", "recorder.js");
+const RECORDER = join(checkout, "bin", "dev", "bench", "traffic", "recorder.js");
 
 export async function countTraffic(...words: string[]) {
   const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-traffic-"));

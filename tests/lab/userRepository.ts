@@ -1,11 +1,11 @@
 /** A user's repository whose commands run in the lab. */
 import { cpSync, mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { FLUX_CLI } from "../../lab/kubernetes/addOns";
-import { makeSource } from "../../lab/kubernetes/ensure";
-import { checkout } from "../../lab/paths";
-import { Repository, SITE_FILE } from "../../lab/walkthrough/repository";
-import type { Stage } from "../../lab/walkthrough/stage";
+import { FLUX_CLI } from "../../dev/lab/kubernetes/addOns";
+import { makeSource } from "../../dev/lab/kubernetes/ensure";
+import { checkout } from "../../dev/lab/paths";
+import { Repository, SITE_FILE } from "../../dev/lab/walkthrough/repository";
+import type { Stage } from "../../dev/lab/walkthrough/stage";
 import { lab, ok, on, outputOf, start } from "./lab";
 import type { Ended, Started } from "./lab";
 import { labSite } from "./site";
@@ -28,7 +28,7 @@ export class UserRepository extends Repository {
 
   /** The lab's hosts and VMs, and the lab's flake: NixOS itself takes a network. */
   pointAtLab(): void {
-    cpSync(join(checkout, "lab", "flake"), join(this.directory, "systems"), { recursive: true });
+    cpSync(join(checkout, "dev", "lab", "flake"), join(this.directory, "systems"), { recursive: true });
     this.write(SITE_FILE, labSite().toString());
     this.edit({ flake: "../systems" });
   }

@@ -1,9 +1,9 @@
 /** The evaluation of a list of systems by several processes of the real Nix. */
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { evaluateSystems } from "../../evaluation/batches";
-import type { EvaluatedSystem } from "../../evaluation/batch";
-import type { NixLimits } from "../../evaluation/batches";
+import { evaluateSystems } from "../../src/evaluation/batches";
+import type { EvaluatedSystem } from "../../src/evaluation/batch";
+import type { NixLimits } from "../../src/evaluation/batches";
 import { Workplace, flakeText, run } from "./flakes";
 
 const NAMES = ["a", "b", "c", "d", "e", 'f"${x}\\'];

@@ -3,15 +3,15 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { checkout } from "../../lab/paths";
-import { buildDerivations } from "../../clients/host/nix";
+import { checkout } from "../../dev/lab/paths";
+import { buildDerivations } from "../../src/clients/host/nix";
 
 const before = { ...process.env };
 let directory: string;
 
 beforeEach(() => {
   directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-build-"));
-  process.env["NIX_CONF_DIR"] = join(checkout, "lab", "flake", "etc", "nix");
+  process.env["NIX_CONF_DIR"] = join(checkout, "dev", "lab", "flake", "etc", "nix");
 });
 afterEach(() => {
   process.env["PATH"] = before["PATH"];

@@ -2,7 +2,7 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { findProgram } from "../../base/programs";
+import { findProgram } from "../../src/base/programs";
 
 export class CountedNix {
   private readonly directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-counted-"));

@@ -6,9 +6,9 @@ import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import settings = require("@pulumi/pulumi/runtime/settings");
 import { evaluateForPulumi } from "../../components/inputs";
-import type { RunShell } from "../../evaluation/nix";
+import type { RunShell } from "../../src/evaluation/nix";
 import { plainLabModel } from "../siteFiles";
-import type { SiteModel, SystemModel } from "../../site/model";
+import type { SiteModel, SystemModel } from "../../src/site/model";
 import { soakTest } from "../selection";
 import { Workplace, flakeText, run } from "./flakes";
 

@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { applyCopyNames } from "../../site/copies/resolve";
+import { applyCopyNames } from "../../src/temporaryClusters/site/resolve";
 import { byName, soakDescribe, soakTest } from "../selection";
 import { run } from "./flakes";
 import { ALL, SiteRepository } from "./siteRepository";

@@ -1,7 +1,7 @@
 /** Each way in which Nix code can read the repository, with a flake that has no inputs. */
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { evaluateSite } from "../../evaluation/evaluate";
+import { evaluateSite } from "../../src/evaluation/evaluate";
 import { plainLabModel } from "../siteFiles";
 import { spread } from "../selection";
 import { Workplace, flakeText, run } from "./flakes";

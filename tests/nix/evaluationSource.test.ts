@@ -3,7 +3,7 @@ import { existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import os = require("node:os");
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { absoluteFlakeRef } from "../../site/flakePath";
+import { absoluteFlakeRef } from "../../src/site/flakePath";
 import { soakTest } from "../selection";
 import { run } from "./flakes";
 import { imitate } from "./otherNix";

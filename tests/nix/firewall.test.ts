@@ -1,14 +1,14 @@
 /** What the preview finds with the real iptables, nft and ss, each time in an empty network. */
 import { z } from "zod";
-import type { HostLinks } from "../../contract/resources/hypervisor";
-import type { PortForward, HostNetwork } from "../../contract/resources/network";
-import { run } from "../../support/command";
-import { debianRoot } from "../../lab/install/debian";
-import { checkout } from "../../lab/paths";
-import { parseHostFacts } from "../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { assembleScript } from "../../clients/ssh/script";
-import { findFirewallDrops, portConflicts } from "../../provider/resources/hypervisor/otherJobs";
+import type { HostLinks } from "../../src/contract/resources/hypervisor";
+import type { PortForward, HostNetwork } from "../../src/contract/resources/network";
+import { run } from "../../dev/support/command";
+import { debianRoot } from "../../dev/lab/install/debian";
+import { checkout } from "../../dev/lab/paths";
+import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../src/clients/host/facts/hostFacts";
+import { assembleScript } from "../../src/clients/ssh/script";
+import { findFirewallDrops, portConflicts } from "../../src/provider/resources/hypervisor/otherJobs";
 import { healthyFacts } from "../grpc/scriptedHost";
 import { evaluate } from "./nix";
 

@@ -4,10 +4,10 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { z } from "zod";
-import { parseEvaluation } from "../../evaluation/evaluate";
-import { checkout } from "../../lab/paths";
+import { parseEvaluation } from "../../src/evaluation/evaluate";
+import { checkout } from "../../dev/lab/paths";
 import { loadSite } from "../siteFiles";
-import { siteFilesForNix } from "../../site/siteJson";
+import { siteFilesForNix } from "../../src/site/siteJson";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 import { evaluate, evaluateWithWarnings, instantiate } from "./nix";
 

@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { RunShell } from "../../evaluation/nix";
-import { checkout } from "../../lab/paths";
+import type { RunShell } from "../../src/evaluation/nix";
+import { checkout } from "../../dev/lab/paths";
 import { CountedNix } from "./countedNix";
 
 /** flake.nix with `machine` as the Nix expression for each machine. */
@@ -63,7 +63,7 @@ export class Workplace {
   constructor() {
     Object.assign(process.env, {
       XDG_CACHE_HOME: join(this.directory, "cache"),
-      NIX_CONF_DIR: join(checkout, "lab", "flake", "etc", "nix"),
+      NIX_CONF_DIR: join(checkout, "dev", "lab", "flake", "etc", "nix"),
     });
     this.write(flakeText());
   }

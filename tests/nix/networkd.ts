@@ -7,7 +7,7 @@ import { type ChildProcess, spawn, spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { evaluate } from "./nix";
 
 const daemon = ["/lib/systemd", "/run/current-system/systemd/lib/systemd"]
@@ -222,7 +222,7 @@ export class NetworkdHost {
   async restart({ files, release }: Units): Promise<void> {
     await this.stopNetworkd();
     if (release !== undefined) {
-      const script = join(checkout, "provider/scripts/hosts/release-bridge.sh");
+      const script = join(checkout, "src/provider/scripts/hosts/release-bridge.sh");
       spawnSync("nsenter", [...this.within("host", ["-m"]), "sh", script, ...release]);
     }
     const directory = this.path("run/systemd/network");

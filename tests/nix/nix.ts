@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { parseSite, plainLabSite } from "../siteFiles";
-import { renderSiteJson } from "../../site/siteJson";
+import { renderSiteJson } from "../../src/site/siteJson";
 
 interface Result {
   code: number | null;

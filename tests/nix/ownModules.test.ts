@@ -1,8 +1,8 @@
 /** The evaluation refuses a flake that has the modules of another release than the package. */
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkOwnModules } from "../../evaluation/ownModules";
-import { findFlakeSnapshot } from "../../evaluation/source";
+import { checkOwnModules } from "../../src/evaluation/ownModules";
+import { findFlakeSnapshot } from "../../src/evaluation/source";
 import { run } from "./flakes";
 import { SiteRepository } from "./siteRepository";
 

@@ -1,8 +1,8 @@
 /** The flake still accepts what users of each release have written. */
-import { nixOffers, offers } from "../../lab/release/offers";
-import type { Offers } from "../../lab/release/offers";
-import { checkout } from "../../lab/paths";
-import { Recording } from "../../lab/release/recording";
+import { nixOffers, offers } from "../../dev/lab/release/offers";
+import type { Offers } from "../../dev/lab/release/offers";
+import { checkout } from "../../dev/lab/paths";
+import { Recording } from "../../dev/lab/release/recording";
 import { releasesWith } from "../releases";
 import { evaluate } from "./nix";
 

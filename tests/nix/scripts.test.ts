@@ -1,9 +1,8 @@
 /** Scripts lose their comments: in nixos/lib/scripts.nix, and when the provider sends them. */
 import { spawnSync } from "node:child_process";
-import { readFileSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { SCRIPTS_DIRECTORY } from "../../clients/scriptDirectory";
-import { assembleScript, encodeScriptStdin } from "../../clients/ssh/script";
+import { readFileSync } from "node:fs";
+import { listScriptFiles } from "../../src/base/packageFiles";
+import { assembleScript, encodeScriptStdin } from "../../src/clients/ssh/script";
 import { withoutComments } from "./modules/storePath";
 
 /** The commands as bash parses them. It runs none of them. */
@@ -32,10 +31,7 @@ test.each([
 });
 
 test("each script has the same commands as the provider sends it", () => {
-  const files = readdirSync(SCRIPTS_DIRECTORY, { recursive: true, encoding: "utf8" });
-  const texts = files
-    .filter((file) => file.endsWith(".sh"))
-    .map((file) => readFileSync(join(SCRIPTS_DIRECTORY, file), "utf8"));
+  const texts = listScriptFiles().map((file) => readFileSync(file, "utf8"));
   expect(texts.length).toBeGreaterThan(50);
   for (const text of texts) {
     const sent = encodeScriptStdin(text, {}).replace(/^\d+\n/, "");

@@ -6,10 +6,10 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../lab/paths";
-import { parseSiteWithWarnings } from "../../site/load";
-import { renderSiteJson } from "../../site/siteJson";
-import { devSite } from "../unit/site/copies/site";
+import { checkout } from "../../dev/lab/paths";
+import { parseSiteWithWarnings } from "../../src/site/load";
+import { renderSiteJson } from "../../src/site/siteJson";
+import { devSite } from "../unit/temporaryClusters/site/site";
 import { complaint, edited, evaluate, evaluateWithWarnings, stackJson } from "./nix";
 
 describe("the machines of stacks/example-production.yaml", () => {

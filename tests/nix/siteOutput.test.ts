@@ -5,7 +5,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseEvaluation } from "../../evaluation/evaluate";
+import { parseEvaluation } from "../../src/evaluation/evaluate";
 import { complaint, edited, evaluate, stackJson } from "./nix";
 
 describe("pulumiMicrovm", () => {

@@ -2,12 +2,13 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { listNixFolders } from "../../src/base/packageFiles";
 import { evaluateForPulumi } from "../../components/inputs";
-import { parseEvaluation } from "../../evaluation/evaluate";
-import type { FlakeOutput } from "../../evaluation/evaluate";
-import type { RunShell } from "../../evaluation/nix";
-import { checkout } from "../../lab/paths";
-import type { SiteModel, VmModel } from "../../site/model";
+import { parseEvaluation } from "../../src/evaluation/evaluate";
+import type { FlakeOutput } from "../../src/evaluation/evaluate";
+import type { RunShell } from "../../src/evaluation/nix";
+import { checkout } from "../../dev/lab/paths";
+import type { SiteModel, VmModel } from "../../src/site/model";
 import { plainLabModel } from "../siteFiles";
 import { Workplace, run } from "./flakes";
 
@@ -37,7 +38,7 @@ export class SiteRepository {
   constructor(private readonly directory = "") {
     const flake = join(this.root, directory);
     this.model = { ...plainLabModel(), flake };
-    for (const path of ["nixos", "provider/scripts", "flake.nix", ...STAND_INS]) {
+    for (const path of [...listNixFolders(), "flake.nix", ...STAND_INS]) {
       const target = path === "flake.nix" ? "product.nix" : path;
       cpSync(join(checkout, path), join(this.input, target), { recursive: true });
     }
@@ -55,7 +56,7 @@ export class SiteRepository {
 
   /** As `init` does if the package has no public repository. */
   vendor(): void {
-    for (const path of ["flake.nix", "nixos", "provider/scripts"]) {
+    for (const path of ["flake.nix", ...listNixFolders()]) {
       const target = join(this.model.flake, "vendor", "pulumi-microvm", path);
       cpSync(join(checkout, path), target, { recursive: true });
     }

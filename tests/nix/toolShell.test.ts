@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { INSTALL_PULUMI_REMEDY, installRemedy } from "../../operations/terminal/programs";
-import { checkout } from "../../lab/paths";
+import { INSTALL_PULUMI_REMEDY, installRemedy } from "../../src/commands/terminal/programs";
+import { checkout } from "../../dev/lab/paths";
 import { blocks, section } from "../documents";
 
 /** Each package has one program, which prints a version. */
@@ -63,7 +63,7 @@ function sh(script: string, input = ""): string {
     HOME: home,
     SHELL: "/bin/sh",
     PATH: `${home}/profile/bin:${process.env["PATH"] ?? ""}`,
-    NIX_CONF_DIR: join(checkout, "lab", "flake", "etc", "nix"),
+    NIX_CONF_DIR: join(checkout, "dev", "lab", "flake", "etc", "nix"),
   };
   const options = { cwd: home, env, input, encoding: "utf8", stdio: "pipe" } as const;
   return execFileSync("bash", ["-c", script], options).trim();

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { withoutCommandMarks } from "../../contract/commands";
-import { packSelf } from "../../operations/setup/init/pin";
-import { vendoredFiles, writeMissingFiles } from "../../operations/setup/init/repository";
-import { upgradeCommand, upgradeToOwnRelease } from "../../operations/setup/upgrade";
-import { toPackageSpec } from "../../operations/setup/upgrade/release";
-import type { Terminal } from "../../operations/terminal/terminal";
+import { withoutCommandMarks } from "../../src/contract/commands";
+import { packSelf } from "../../src/commands/setup/init/pin";
+import { vendoredFiles, writeMissingFiles } from "../../src/commands/setup/init/repository";
+import { upgradeCommand, upgradeToOwnRelease } from "../../src/commands/setup/upgrade";
+import { toPackageSpec } from "../../src/commands/setup/upgrade/release";
+import type { Terminal } from "../../src/commands/terminal/terminal";
 import { read } from "../documents";
 import { Workplace } from "./flakes";
 
@@ -50,7 +50,7 @@ function publish(version: string, isFromGit = true) {
     "package.json": JSON.stringify({ name: "pulumi-microvm", version }),
     "flake.nix": "{ outputs = _: { }; }\n",
     "nixos/module.nix": `# ${version}\n`,
-    [`provider/scripts/${version}.sh`]: "true\n",
+    [`src/provider/scripts/${version}.sh`]: "true\n",
     "bin/cli/main.js": `fs = require("fs");
       fs.writeFileSync(process.argv[3] + "/called", "${version} " + process.argv[4]);
       process.exit(5);`,
@@ -107,7 +107,7 @@ test("all parts get the release, the user's files stay, and a repeat changes not
   expect(get("flake.lock")).toContain(url.slice(-40));
   for (const place of [COPY, "node_modules/pulumi-microvm"]) {
     expect(get(`${place}/nixos/module.nix`)).toBe("# 0.19.0\n");
-    expect(existsSync(join(project, place, "provider/scripts/0.18.0.sh"))).toBe(false);
+    expect(existsSync(join(project, place, "src/provider/scripts/0.18.0.sh"))).toBe(false);
   }
   expect(get(`${COPY}/NOTES`)).toBe("mine");
   expect(printed).toMatch(/now has pulumi-microvm 0\.19\.0[^]*1\. Copy .* to hv1[^]*2\. Review/);

@@ -1,19 +1,19 @@
 /** An abandoned VM makes room for its successor, with the real resources and scripts. */
 import * as fs from "node:fs";
-import { amendOwnershipRecord } from "../../base/ownership";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { makeVmIdentity, parseVmMarks, toVmMark } from "../../contract/vmMarks";
-import { listOutdatedImages } from "../../observation/outdatedImages";
-import { readVmMarks, writeVmMarks } from "../../observation/recoveryRecord";
-import { listFoundVms } from "../../observation/namesakes/survey";
-import { withOpenHosts } from "../../operations/stack/stackHosts";
+import { amendOwnershipRecord } from "../../src/base/ownership";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { makeVmIdentity, parseVmMarks, toVmMark } from "../../src/recovery/contract/vmMarks";
+import { listOutdatedImages } from "../../src/observation/outdatedImages";
+import { readVmMarks, writeVmMarks } from "../../src/recovery/observation/record";
+import { listFoundVms } from "../../src/recovery/observation/namesakes/survey";
+import { withOpenHosts } from "../../src/commands/stack/stackHosts";
 import {
   drawVmId,
   giveUpImages,
   setAbandonedVmAside,
   writeVmIdentity,
-} from "../../provider/commands/recover";
-import type { Context } from "../../provider/lifecycle/resource";
+} from "../../src/recovery/provider/recover";
+import type { Context } from "../../src/provider/lifecycle/resource";
 import { GUARD } from "../selection";
 import { distinctKillsOnHosts } from "./distinctKills";
 import { FIRST, hosts, hv1, runningOn, siteWith, snapshot, stack, useMovedVm } from "./movedVm";

@@ -1,6 +1,6 @@
 /** At the boot of a host, an old VM stays off, and does not lock its successor out. */
 import * as fs from "node:fs";
-import { ownershipRecordPrefix } from "../../base/ownership";
+import { ownershipRecordPrefix } from "../../src/base/ownership";
 import { urn, vm } from "./operations";
 import { Sandbox } from "./sandbox";
 

@@ -1,7 +1,7 @@
 /** Runs host scripts in parallel in one sandbox. */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../src/clients/ssh/script";
 import { MACHINE, NONCE } from "./sandbox";
 import type { Sandbox } from "./sandbox";
 

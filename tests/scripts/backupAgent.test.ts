@@ -1,14 +1,14 @@
 /** How the agent and the keys of the backups reach the members, and leave them. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
-import { silentLog } from "../../base/log";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { assembleScript, encodeScriptParameters } from "../../clients/ssh/script";
-import { inputs } from "../../contract/resources/backups";
-import { HostPool } from "../../provider/lifecycle/pool";
-import type { Context } from "../../provider/lifecycle/resource";
-import { buildAgentFiles } from "../../provider/resources/backups/files";
-import { deliverAgentFiles, findOutdatedVms } from "../../provider/resources/backups/members";
+import { silentLog } from "../../src/base/log";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { assembleScript, encodeScriptParameters } from "../../src/clients/ssh/script";
+import { inputs } from "../../src/backups/contract/resources/backups";
+import { HostPool } from "../../src/provider/lifecycle/pool";
+import type { Context } from "../../src/provider/lifecycle/resource";
+import { buildAgentFiles } from "../../src/backups/provider/resources/files";
+import { deliverAgentFiles, findOutdatedVms } from "../../src/backups/provider/resources/members";
 import { CAN_MOUNT, testIf } from "../machine";
 import { BackupMembers } from "./backupMembers";
 

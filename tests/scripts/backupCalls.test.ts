@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { assembleScript } from "../../clients/ssh/script";
+import { assembleScript } from "../../src/clients/ssh/script";
 
 const work = mkdtempSync(join(tmpdir(), "calls-"));
 afterAll(() => rmSync(work, { recursive: true }));

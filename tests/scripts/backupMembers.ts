@@ -1,6 +1,6 @@
 /** The members of a cluster on two sandboxes, for the tests of what `Backups` gives them. */
 import * as fs from "node:fs";
-import { makeOwnershipRecord } from "../../base/ownership";
+import { makeOwnershipRecord } from "../../src/base/ownership";
 import { ours, vm } from "./operations";
 import { MACHINE_IDS, TwoHosts } from "./twoHosts";
 import type { HostName } from "./twoHosts";

@@ -2,11 +2,11 @@
 import * as fs from "node:fs";
 import { once } from "node:events";
 import { z } from "zod";
-import { sha256 } from "../../base/hash";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { HostPool } from "../../provider/lifecycle/pool";
-import { hasLostClusterLock } from "../../provider/rollout/clusterLock";
-import { newLockHolder } from "../../provider/rollout/lockHolder";
+import { sha256 } from "../../src/base/hash";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { HostPool } from "../../src/provider/lifecycle/pool";
+import { hasLostClusterLock } from "../../src/provider/rollout/clusterLock";
+import { newLockHolder } from "../../src/provider/rollout/lockHolder";
 import { TwoHosts } from "./twoHosts";
 import { documented } from "../troubleshooting";
 

@@ -15,7 +15,7 @@ import {
   writeFileSync,
   writeSync,
 } from "node:fs";
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
 import { closure, host, ours, rename, storePath, system, urn, vm, volume } from "./operations";
 import { distinctKills } from "./distinctKills";
 import { Sandbox } from "./sandbox";

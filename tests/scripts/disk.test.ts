@@ -3,7 +3,7 @@
  * data is intact, and the next run converges. Uses the real e2fsprogs. Mounts require root.
  */
 import { readFileSync } from "node:fs";
-import { checkOwnership } from "../../base/ownership";
+import { checkOwnership } from "../../src/base/ownership";
 import { documented } from "../troubleshooting";
 import { wrap } from "./background";
 import { SmallDisk } from "./disk";

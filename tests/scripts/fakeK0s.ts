@@ -9,7 +9,7 @@
  * `pv-at-start` has the lines of `pv` at each start of kube-controller-manager.
  */
 import * as fs from "node:fs";
-import { assembleScript } from "../../clients/ssh/script";
+import { assembleScript } from "../../src/clients/ssh/script";
 import type { Sandbox } from "./sandbox";
 
 /** A certificate of a CA. It is valid until 2126. */

@@ -1,6 +1,6 @@
 /** The probe and the check `nix` say whether Nix runs on a host, and whether flakes are enabled. */
-import { parseHostFacts } from "../../clients/host/facts/hostFacts";
-import { CHECK } from "../../provider/resources/hypervisor/checks";
+import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
+import { CHECK } from "../../src/provider/resources/hypervisor/checks";
 import { Sandbox } from "./sandbox";
 
 const DISABLED = "flakes are not enabled in Nix";

@@ -1,6 +1,6 @@
 /** A volume that grows: failures, refused sizes and links, and a disk that the running VM lacks. */
 import * as fs from "node:fs";
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { replace, wrap } from "./background";
 import { vm, volume } from "./operations";

@@ -1,7 +1,7 @@
 /** Root on the hypervisor adds the operator's keys to a file that the guest controls. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
-import { guestKeyParams } from "../../clients/host/guestKeys";
+import { guestKeyParams } from "../../src/clients/host/guestKeys";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";

@@ -1,6 +1,6 @@
 /** A live switch in a guest: it is confirmed, or a timer in the guest rolls it back. */
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
+import { parseGuestFacts } from "../../src/clients/host/facts/guestFacts";
 import { replace } from "./background";
 import { guestSwitch, guestSystem } from "./operations";
 import { MACHINE, NONCE, Sandbox } from "./sandbox";

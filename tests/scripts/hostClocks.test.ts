@@ -1,5 +1,5 @@
 /** Which clock `status` takes for the age of backups, if hosts are a day behind. */
-import { DAY_MS } from "../../base/wait";
+import { DAY_MS } from "../../src/base/wait";
 import { FIRST, hv1, hv2, stack, useMovedVm } from "./movedVm";
 import { observeSite } from "./observedSite";
 import { OFF } from "./remedies/site";

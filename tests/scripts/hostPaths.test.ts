@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseDiskReport } from "../../clients/kube/diskReport";
-import { assembleScript } from "../../clients/ssh/script";
+import { parseDiskReport } from "../../src/clients/kube/diskReport";
+import { assembleScript } from "../../src/clients/ssh/script";
 import { CAN_MOUNT, testIf } from "../machine";
 
 /** `make_root DIRECTORY` makes a root in memory with the programs of this machine. */

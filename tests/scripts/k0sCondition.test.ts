@@ -4,9 +4,9 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { dummyJoinToken, parseJoinTokenRole } from "../../clients/k0s/joinToken";
-import type { JoinTokenRole } from "../../clients/k0s/joinToken";
-import { assembleScript } from "../../clients/ssh/script";
+import { dummyJoinToken, parseJoinTokenRole } from "../../src/clients/k0s/joinToken";
+import type { JoinTokenRole } from "../../src/clients/k0s/joinToken";
+import { assembleScript } from "../../src/clients/ssh/script";
 import { CA, EXPIRED } from "./fakeK0s";
 import { located } from "./stubs";
 

@@ -4,7 +4,7 @@ import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { CAN_MOUNT, testIf } from "../machine";
 import { appears } from "./background";
 import { installK0s } from "./fakeK0s";
@@ -170,7 +170,7 @@ describe("the signals", () => {
   test("leave a daemon its time if its pod shares the process namespace", () => {
     const scripts = [
       join(__dirname, "sharedProcessNamespace.sh"),
-      join(checkout, "provider/scripts/guests/k0s-containers.sh"),
+      join(checkout, "src/provider/scripts/guests/k0s-containers.sh"),
     ];
     const words = ["-pf", "--kill-child", "--mount-proc", "sh", ...scripts];
     // Less than the time limit of the pods.

@@ -2,11 +2,11 @@
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { gzipSync } from "node:zlib";
-import { dummyJoinToken } from "../../clients/k0s/joinToken";
-import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
-import { parseEtcdPeers } from "../../clients/host/facts/k0sFacts";
-import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
-import { findGuestPaths } from "../../clients/host/reads";
+import { dummyJoinToken } from "../../src/clients/k0s/joinToken";
+import { parseGuestFacts } from "../../src/clients/host/facts/guestFacts";
+import { parseEtcdPeers } from "../../src/clients/host/facts/k0sFacts";
+import type { K0sFacts } from "../../src/clients/host/facts/k0sFacts";
+import { findGuestPaths } from "../../src/clients/host/reads";
 import { contextOf } from "../unit/provider/context";
 import { distinctKills } from "./distinctKills";
 import { CA, CA_FINGERPRINT, EXPIRED, installK0s } from "./fakeK0s";

@@ -3,8 +3,8 @@
  * restarts. Their images are then kept, as with `onDelete: retain`.
  */
 import { existsSync, readFileSync } from "node:fs";
-import { parseRecord } from "../../base/record";
-import { checkOwnership } from "../../base/ownership";
+import { parseRecord } from "../../src/base/record";
+import { checkOwnership } from "../../src/base/ownership";
 import { ours, volume } from "./operations";
 import { World, programOf } from "./world";
 

@@ -6,7 +6,7 @@ import * as fs from "node:fs";
 import { appears, operate, replace, runText, sent, wrap } from "./background";
 import type { Ended } from "./background";
 import { closure, urn, ours, rename, system, vm, volume } from "./operations";
-import { ownershipRecordPrefix } from "../../base/ownership";
+import { ownershipRecordPrefix } from "../../src/base/ownership";
 import { Sandbox } from "./sandbox";
 
 let box: Sandbox;

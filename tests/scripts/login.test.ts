@@ -1,7 +1,7 @@
 /** system-login.sh finds the SSH connection of its session. */
 import { spawnSync } from "node:child_process";
-import { parseSshSessionFacts } from "../../clients/host/facts/loginFacts";
-import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../clients/ssh/script";
+import { parseSshSessionFacts } from "../../src/clients/host/facts/loginFacts";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../src/clients/ssh/script";
 
 const program = SCRIPT_LOADER.replace(/^exec /, "");
 

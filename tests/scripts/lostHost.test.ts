@@ -1,7 +1,7 @@
 /** What `status` and a preview say of a host that has lost its data, or returns with old VMs. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
-import { statusOf } from "../unit/operations/status/statusOf";
+import { statusOf } from "../unit/commands/status/statusOf";
 import { expectNewestData, hosts, hv1, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
 import { observeSite } from "./observedSite";
 import { FLAGS, keepOffCommand, standInForProject } from "./returnedHost";

@@ -1,9 +1,9 @@
 /** The move of a VM, with the real resources and scripts. moveKills.test.ts interrupts it. */
 import * as fs from "node:fs";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { StackHosts } from "../../operations/stack/stackHosts";
-import { findDiskShortages } from "../../provider/resources/hypervisor/capacity";
-import { parseTarSize } from "../../provider/resources/move/cargo";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { StackHosts } from "../../src/commands/stack/stackHosts";
+import { findDiskShortages } from "../../src/provider/resources/hypervisor/capacity";
+import { parseTarSize } from "../../src/provider/resources/move/cargo";
 import { FIRST, MOVED, expectNewestData, expectSettled, hosts, hv1, hv2 } from "./movedVm";
 import { killMoveAt, runningOn, siteWith, snapshot, stack, useMovedVm, write } from "./movedVm";
 import { IMAGE } from "./remedies/site";

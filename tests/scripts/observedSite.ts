@@ -1,6 +1,6 @@
 /** What `status` reads of the stack of movedVm.ts. */
-import { parseProviderConfig } from "../../base/parseConfig";
-import { observeStack } from "../../operations/status/observe";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { observeStack } from "../../src/commands/status/observe";
 import { hosts, hv1, stack } from "./movedVm";
 
 export function observeSite() {

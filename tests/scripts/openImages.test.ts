@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { once } from "node:events";
 import * as fs from "node:fs";
-import { makeOwnershipRecord } from "../../base/ownership";
-import { parseHostFacts } from "../../clients/host/facts/hostFacts";
-import { refuseReplaced } from "../../provider/resources/shared/replacedImages";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
+import { refuseReplaced } from "../../src/provider/resources/shared/replacedImages";
 import { urn, vm, volume } from "./operations";
 import { NONCE, Sandbox } from "./sandbox";
 

@@ -1,8 +1,8 @@
 /** Parameters of operations as the resources send them, for a sandbox. */
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../base/ownership";
-import { hostClaimsDigest, sharedClaimName } from "../../provider/resources/hypervisor/hostRecords";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
+import { hostClaimsDigest, sharedClaimName } from "../../src/provider/resources/hypervisor/hostRecords";
 import type { Sandbox } from "./sandbox";
 
 export const urn = (stack: string, name: string): string =>

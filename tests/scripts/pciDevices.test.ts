@@ -1,7 +1,7 @@
 /** The checks of PCI devices, against a sysfs tree of the test. No real device is involved. */
 import * as fs from "node:fs";
-import { errorText } from "../../base/errors";
-import { parsePciDevices } from "../../clients/host/facts/pciFacts";
+import { errorText } from "../../src/base/errors";
+import { parsePciDevices } from "../../src/clients/host/facts/pciFacts";
 import { followRemedy } from "../remedies/follow";
 import { storePath } from "./operations";
 import { answerIp, box, newStack, operator, stack, useSite, useStack } from "./remedies/site";

@@ -1,22 +1,22 @@
 /** `purge` on a returned host, whose VM was made anew on another host. */
 import * as fs from "node:fs";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { purgeCommand } from "../../operations/erase/purge";
-import { StackHosts } from "../../operations/stack/stackHosts";
-import { withStackHosts } from "../../operations/stack/state";
-import { confirmByTypingName } from "../../operations/terminal/question";
-import type { Terminal } from "../../operations/terminal/terminal";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { purgeCommand } from "../../src/commands/erase/purge";
+import { StackHosts } from "../../src/commands/stack/stackHosts";
+import { withStackHosts } from "../../src/commands/stack/state";
+import { confirmByTypingName } from "../../src/commands/terminal/question";
+import type { Terminal } from "../../src/commands/terminal/terminal";
 import { section } from "../documents";
 import { MOVED, hosts, hv1, hv2, runningOn, siteWith, stack, useMovedVm } from "./movedVm";
 import { IMAGE } from "./remedies/site";
 
-jest.mock("../../operations/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
-jest.mock("../../operations/stack/state", () => ({
+jest.mock("../../src/commands/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
+jest.mock("../../src/commands/stack/state", () => ({
   withStackHosts: jest.fn(),
   readRecordedState: jest.fn(),
 }));
-jest.mock("../../operations/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
-jest.mock("../../operations/stack/site", () => ({ readSiteQuietly: () => undefined }));
+jest.mock("../../src/commands/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
+jest.mock("../../src/commands/stack/site", () => ({ readSiteQuietly: () => undefined }));
 
 useMovedVm();
 

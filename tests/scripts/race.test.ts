@@ -3,9 +3,9 @@
  * The tests create the critical moment deterministically.
  */
 import * as fs from "node:fs";
-import { assembleScript } from "../../clients/ssh/script";
-import { parseHostFacts } from "../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
+import { assembleScript } from "../../src/clients/ssh/script";
+import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../src/clients/host/facts/hostFacts";
 import { host, storePath, vm, volume } from "./operations";
 import { appears, operate, replace as replaceIn, runText, wrap } from "./background";
 import type { Ended } from "./background";

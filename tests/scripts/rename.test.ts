@@ -1,10 +1,10 @@
 /** Renames VMs and hypervisors with whole passes of a stack on a host in a sandbox. */
 import * as fs from "node:fs";
-import { SecretValue } from "../../base/wire";
-import type { WireMap } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
 import { closure, ours, rename, storePath } from "./operations";
-import { makeOwnershipRecord } from "../../base/ownership";
+import { makeOwnershipRecord } from "../../src/base/ownership";
 import { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";
 import type { SandboxHost } from "./sandboxHost";

@@ -5,14 +5,14 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
-import { parseProviderConfig } from "../../base/parseConfig";
-import { checkout } from "../../lab/paths";
-import { writeRecoveryRecord } from "../../observation/recoveryRecord";
-import { unpackArchiveInto } from "../../operations/backups/claims/output";
-import type { VolumeOwners } from "../../operations/backups/claims/rescue/choice";
-import { readVolumeOwners } from "../../operations/backups/claims/rescue/owners";
-import { withStackCluster } from "../../operations/stack/cluster";
-import { withOpenHosts } from "../../operations/stack/stackHosts";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { checkout } from "../../dev/lab/paths";
+import { writeRecoveryRecord } from "../../src/recovery/observation/record";
+import { unpackArchiveInto } from "../../src/backups/commands/pvcs/output";
+import type { VolumeOwners } from "../../src/recovery/commands/rescue/choice";
+import { readVolumeOwners } from "../../src/recovery/commands/rescue/owners";
+import { withStackCluster } from "../../src/commands/stack/cluster";
+import { withOpenHosts } from "../../src/commands/stack/stackHosts";
 import { blocks, section } from "../documents";
 import { CAN_MOUNT, HAS_E2FSPROGS, HAS_LOOP_DEVICES, HAS_XFSPROGS, testIf } from "../machine";
 import { hosts, hv1, hv2, snapshot, useMovedVm } from "./movedVm";
@@ -26,7 +26,7 @@ import {
   standInForProject,
 } from "./returnedHost";
 
-jest.mock("../../operations/stack/cluster", () => ({ withStackCluster: jest.fn() }));
+jest.mock("../../src/commands/stack/cluster", () => ({ withStackCluster: jest.fn() }));
 
 useMovedVm();
 
@@ -197,7 +197,7 @@ imageTest("a script that is killed with its copy and its mount leaves neither", 
 });
 
 test("a command that is killed leaves no partial output", async () => {
-  const module = join(checkout, "bin/operations/backups/claims/output.js");
+  const module = join(checkout, "bin/src/backups/commands/pvcs/output.js");
   const program = `require(process.argv[1]).writeWholeOutput(process.argv[2], (path) => {
     require("fs").writeFileSync(path, "half");
     process.kill(process.pid, "SIGKILL");

@@ -1,8 +1,8 @@
 /** The rule of retention, as the controllers, the provider and the plan of Flux apply it. */
 import { spawnSync } from "node:child_process";
-import { assembleScript } from "../../clients/ssh/script";
-import { RESTORING_CLAIM } from "../../contract/claimBackups";
-import { FORMER_RECLAIM_LABEL, isToRetain } from "../../contract/retention";
+import { assembleScript } from "../../src/clients/ssh/script";
+import { RESTORING_CLAIM } from "../../src/backups/contract/pvcBackups";
+import { FORMER_RECLAIM_LABEL, isToRetain } from "../../src/pvcs/contract/retention";
 
 interface Case {
   label?: string;

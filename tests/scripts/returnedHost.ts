@@ -1,18 +1,18 @@
 /** Runs the commands for a returned host against the sandboxes of movedVm.ts. */
-import { parseProviderConfig } from "../../base/parseConfig";
-import { readUrnPrefix } from "../../operations/pulumi/config";
-import { hostsConfig } from "../../operations/stack/site";
-import { readRecordedState } from "../../operations/stack/state";
-import type { Terminal } from "../../operations/terminal/terminal";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import { readUrnPrefix } from "../../src/commands/pulumi/config";
+import { hostsConfig } from "../../src/commands/stack/site";
+import { readRecordedState } from "../../src/commands/stack/state";
+import type { Terminal } from "../../src/commands/terminal/terminal";
 import { hosts, siteWith, stack } from "./movedVm";
 
 // The mocks apply only to modules that load after this one, so tests get the commands from here.
-export { pvcRescueCommand } from "../../operations/backups/claims/rescue/command";
-export { keepOffCommand } from "../../operations/machines/keepOff";
+export { pvcRescueCommand } from "../../src/recovery/commands/rescue/command";
+export { keepOffCommand } from "../../src/commands/machines/keepOff";
 
-jest.mock("../../operations/pulumi/config", () => ({ readUrnPrefix: jest.fn() }));
-jest.mock("../../operations/stack/state", () => ({ readRecordedState: jest.fn() }));
-jest.mock("../../operations/stack/site", () => ({
+jest.mock("../../src/commands/pulumi/config", () => ({ readUrnPrefix: jest.fn() }));
+jest.mock("../../src/commands/stack/state", () => ({ readRecordedState: jest.fn() }));
+jest.mock("../../src/commands/stack/site", () => ({
   siteFile: jest.fn(),
   readSiteModel: () => mockSite,
   hostsConfig: jest.fn(),

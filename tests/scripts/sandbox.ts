@@ -7,7 +7,7 @@ import { execFileSync, spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../src/clients/ssh/script";
 import { COUNTED, REAL, STUBS, UNCOUNTED, e2fsprogs } from "./stubs";
 
 export const MACHINE = "0123456789abcdef0123456789abcdef";

@@ -1,7 +1,7 @@
 /** A scripted SSH server that runs what it receives in a sandbox. */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { SCRIPT_LOADER } from "../../clients/ssh/script";
+import { SCRIPT_LOADER } from "../../src/clients/ssh/script";
 import { startScriptedHost } from "../grpc/scriptedHost";
 import type { Exec, ScriptedHost } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";

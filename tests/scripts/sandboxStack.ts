@@ -1,7 +1,7 @@
 /** A stack whose host hv1 is a sandbox behind a real SSH connection. */
 import * as fs from "node:fs";
-import { makeOwnershipRecord } from "../../base/ownership";
-import { SecretValue } from "../../base/wire";
+import { makeOwnershipRecord } from "../../src/base/ownership";
+import { SecretValue } from "../../src/base/wire";
 import { keyPair } from "../grpc/scriptedHost";
 import type { Sandbox } from "./sandbox";
 import { startSandboxHost } from "./sandboxHost";

@@ -1,15 +1,15 @@
 /**
  * A stack as the engine drives it: programs, a state, passes. Runs the real resources in process.
  */
-import { HostPool } from "../../provider/lifecycle/pool";
-import { InitFailed, errorText } from "../../base/errors";
-import { silentLog } from "../../base/log";
-import { parseProviderConfig } from "../../base/parseConfig";
-import type { ConfirmedLosses } from "../../contract/confirmation";
-import type { RunSettings } from "../../contract/runSettings";
-import type { ResourceHandler, Context } from "../../provider/lifecycle/resource";
-import { RESOURCES_BY_TOKEN } from "../../provider/resources";
-import type { WireMap } from "../../base/wire";
+import { HostPool } from "../../src/provider/lifecycle/pool";
+import { InitFailed, errorText } from "../../src/base/errors";
+import { silentLog } from "../../src/base/log";
+import { parseProviderConfig } from "../../src/base/parseConfig";
+import type { ConfirmedLosses } from "../../src/contract/confirmation";
+import type { RunSettings } from "../../src/contract/runSettings";
+import type { ResourceHandler, Context } from "../../src/provider/lifecycle/resource";
+import { RESOURCES_BY_TOKEN } from "../../src/provider/resources";
+import type { WireMap } from "../../src/base/wire";
 
 /** `TYPE NAME` -> inputs, in dependency order. */
 export type Program = Record<string, WireMap>;

@@ -2,11 +2,11 @@
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
-import { guestKeyCommand } from "../../operations/machines/guestKey";
-import type { Terminal } from "../../operations/terminal/terminal";
-import { GuestHostKey } from "../../contract/guestKey";
-import { errorText } from "../../base/errors";
-import { SecretValue } from "../../base/wire";
+import { guestKeyCommand } from "../../src/commands/machines/guestKey";
+import type { Terminal } from "../../src/commands/terminal/terminal";
+import { GuestHostKey } from "../../src/contract/guestKey";
+import { errorText } from "../../src/base/errors";
+import { SecretValue } from "../../src/base/wire";
 import { followRemedy } from "../remedies/follow";
 import { STOPPED, box, host, key as login, operator, remove } from "./remedies/site";
 import { stack, useSite, useStack } from "./remedies/site";

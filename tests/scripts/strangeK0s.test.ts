@@ -1,7 +1,7 @@
 /** k0s of an imported VM, which other tools have set up: it is taken over as it runs. */
 import * as fs from "node:fs";
-import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
-import type { K0sFacts } from "../../clients/host/facts/k0sFacts";
+import { parseGuestFacts } from "../../src/clients/host/facts/guestFacts";
+import type { K0sFacts } from "../../src/clients/host/facts/k0sFacts";
 import { CA_FINGERPRINT, installStrangeK0s } from "./fakeK0s";
 import { Sandbox } from "./sandbox";
 import type { Ran } from "./sandbox";

@@ -3,7 +3,7 @@
  * sweep in memory tries, and must not show a controller in a better state: tests/sweep/sweep.ts.
  */
 import * as fs from "node:fs";
-import { parseGuestFacts } from "../../clients/host/facts/guestFacts";
+import { parseGuestFacts } from "../../src/clients/host/facts/guestFacts";
 import { ASKED_FACTS } from "../sweep/reads";
 import { installStrangeK0s } from "./fakeK0s";
 import { Sandbox } from "./sandbox";

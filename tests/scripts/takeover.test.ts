@@ -1,6 +1,6 @@
 /** A volume under a new name keeps its image. Runs whole passes of a stack in a sandbox. */
 import * as fs from "node:fs";
-import type { WireMap } from "../../base/wire";
+import type { WireMap } from "../../src/base/wire";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import type { SandboxHost } from "./sandboxHost";

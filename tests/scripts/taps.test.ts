@@ -3,9 +3,9 @@ import { spawn } from "node:child_process";
 import type { ChildProcess } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseHostFacts } from "../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../clients/host/facts/hostFacts";
-import { vmTapStates } from "../../provider/resources/vm/tap";
+import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../src/clients/host/facts/hostFacts";
+import { vmTapStates } from "../../src/provider/resources/vm/tap";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
 

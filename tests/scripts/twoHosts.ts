@@ -3,11 +3,11 @@ import { spawn } from "node:child_process";
 import * as fs from "node:fs";
 import { Duplex } from "node:stream";
 import { z } from "zod";
-import { ProviderError } from "../../base/errors";
-import { exec } from "../../clients/ssh/exec";
-import type { ScriptRun } from "../../clients/ssh/exec";
-import { SCRIPT_LOADER } from "../../clients/ssh/script";
-import { SshTransport } from "../../clients/ssh/transport";
+import { ProviderError } from "../../src/base/errors";
+import { exec } from "../../src/clients/ssh/exec";
+import type { ScriptRun } from "../../src/clients/ssh/exec";
+import { SCRIPT_LOADER } from "../../src/clients/ssh/script";
+import { SshTransport } from "../../src/clients/ssh/transport";
 import { HOST_KEY } from "../k0s/machines";
 import { Sandbox } from "./sandbox";
 

@@ -1,8 +1,8 @@
 /** The search for the directories of local volumes in a guest, and their erasure. */
 import { execFileSync } from "node:child_process";
 import * as fs from "node:fs";
-import { eraseGuestDirectory, listUnknownDirectories } from "../../clients/apps/directories";
-import type { SearchEffort } from "../../clients/apps/directories";
+import { eraseGuestDirectory, listUnknownDirectories } from "../../src/pvcs/clients/directories";
+import type { SearchEffort } from "../../src/pvcs/clients/directories";
 import { CAN_MOUNT, testIf } from "../machine";
 import { contextOf } from "../unit/provider/context";
 import { NONCE, Sandbox } from "./sandbox";

@@ -4,7 +4,7 @@
  */
 import { spawn } from "node:child_process";
 import * as fs from "node:fs";
-import { encodeScriptParameters, assembleScript } from "../../clients/ssh/script";
+import { encodeScriptParameters, assembleScript } from "../../src/clients/ssh/script";
 import { CAN_MOUNT, testIf } from "../machine";
 import { sent, startUnitsApart } from "./background";
 import type { Sent } from "./background";

@@ -3,8 +3,8 @@
  * whole passes of a stack in a sandbox.
  */
 import * as fs from "node:fs";
-import type { WireMap } from "../../base/wire";
-import { NOTHING_CONFIRMED } from "../../contract/confirmation";
+import type { WireMap } from "../../src/base/wire";
+import { NOTHING_CONFIRMED } from "../../src/contract/confirmation";
 import { MACHINE_ID } from "../grpc/scriptedHost";
 import { Sandbox } from "./sandbox";
 import { startSandboxStack } from "./sandboxStack";

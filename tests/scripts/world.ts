@@ -1,6 +1,6 @@
 /** The world of model.test.ts: a host, a stack and its site, another stack, and data in images. */
 import * as fs from "node:fs";
-import { SecretValue } from "../../base/wire";
+import { SecretValue } from "../../src/base/wire";
 import { MACHINE_ID, keyPair } from "../grpc/scriptedHost";
 import { storePath } from "./operations";
 import { Sandbox } from "./sandbox";

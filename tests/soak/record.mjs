@@ -1,5 +1,5 @@
 /**
- * The record of a soak run, in the file that SOAK_RECORD names: lab/suites/soakRecord.ts.
+ * The record of a soak run, in the file that SOAK_RECORD names: dev/lab/suites/soakRecord.ts.
  * A row of a table is recorded as soon as it passes, because some files run for an hour.
  */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";

@@ -1,12 +1,12 @@
 /** An error of a connection names its cause, against real sockets and a real sshd. */
 import { createServer } from "node:net";
 import type { Socket } from "node:net";
-import { Wait } from "../../base/wait";
-import { openSshTunnel } from "../../clients/ssh/connection";
-import { attemptSshLogin } from "../../clients/ssh/handshake";
-import { encodeSshStrings, uint32 } from "../../clients/ssh/keyFormat";
-import { NO_KEYS } from "../../clients/ssh/userConfig";
-import { HostPool } from "../../provider/lifecycle/pool";
+import { Wait } from "../../src/base/wait";
+import { openSshTunnel } from "../../src/clients/ssh/connection";
+import { attemptSshLogin } from "../../src/clients/ssh/handshake";
+import { encodeSshStrings, uint32 } from "../../src/clients/ssh/keyFormat";
+import { NO_KEYS } from "../../src/clients/ssh/userConfig";
+import { HostPool } from "../../src/provider/lifecycle/pool";
 import { call, file, newKey, open, site, sshd, useOperator } from "./operator";
 
 useOperator();

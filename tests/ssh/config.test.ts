@@ -2,14 +2,14 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { text } from "node:stream/consumers";
-import { outputOf } from "../../base/process";
-import { Wait } from "../../base/wait";
-import { copyClosureToHost } from "../../clients/host/nix";
-import { openSshTunnel, login } from "../../clients/ssh/connection";
-import { HOST_ADVICE } from "../../clients/ssh/loginErrors";
-import type { SshTarget } from "../../clients/ssh/sshConfig";
-import { hasSshUserLine, readUserSshSettings } from "../../clients/ssh/userConfig";
-import { HostPool } from "../../provider/lifecycle/pool";
+import { outputOf } from "../../src/base/process";
+import { Wait } from "../../src/base/wait";
+import { copyClosureToHost } from "../../src/clients/host/nix";
+import { openSshTunnel, login } from "../../src/clients/ssh/connection";
+import { HOST_ADVICE } from "../../src/clients/ssh/loginErrors";
+import type { SshTarget } from "../../src/clients/ssh/sshConfig";
+import { hasSshUserLine, readUserSshSettings } from "../../src/clients/ssh/userConfig";
+import { HostPool } from "../../src/provider/lifecycle/pool";
 import { addToAgent, call, configure, file, newKey, open, read } from "./operator";
 import { site, sshd, useOperator, whoami } from "./operator";
 

@@ -2,9 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { parseSurveyFacts } from "../../operations/setup/init/facts";
-import { resolveHop, runSurvey } from "../../operations/setup/init/ssh";
-import { SSH_CONFIG_VARIABLE } from "../../clients/ssh/userConfig";
+import { parseSurveyFacts } from "../../src/commands/setup/init/facts";
+import { resolveHop, runSurvey } from "../../src/commands/setup/init/ssh";
+import { SSH_CONFIG_VARIABLE } from "../../src/clients/ssh/userConfig";
 import { keygen, startSshd, type Sshd } from "./sshd";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-init 100%-"));

@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { buffer, text } from "node:stream/consumers";
-import { startProgram } from "../../base/process";
-import { PollAgain, poll } from "../../base/wait";
-import type { Client } from "../../clients/ssh/client";
+import { startProgram } from "../../src/base/process";
+import { PollAgain, poll } from "../../src/base/wait";
+import type { Client } from "../../src/clients/ssh/client";
 import { configure, file, newKey, open, read, site, sshd, useOperator, whoami } from "./operator";
 
 useOperator(

@@ -1,8 +1,8 @@
 /** The remedies of a failed login, each followed to an empty preview, against a real sshd. */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
-import { HOST_CHECK_NAMES } from "../../contract/names";
-import { errorText } from "../../base/errors";
+import { HOST_CHECK_NAMES } from "../../src/contract/names";
+import { errorText } from "../../src/base/errors";
 import { followRemedy } from "../remedies/follow";
 import type { Operator } from "../remedies/follow";
 import { Stack } from "../scripts/stack";

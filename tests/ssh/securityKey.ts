@@ -2,7 +2,7 @@
 import { createHash, generateKeyPairSync, sign } from "node:crypto";
 import { createServer } from "node:net";
 import type { Server } from "node:net";
-import { SshWireReader, encodeSshStrings, uint32 } from "../../clients/ssh/keyFormat";
+import { SshWireReader, encodeSshStrings, uint32 } from "../../src/clients/ssh/keyFormat";
 
 const TYPE = "sk-ssh-ed25519@openssh.com";
 const TOUCHED = Buffer.from([1]);

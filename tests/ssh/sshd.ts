@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
-import { startProgram } from "../../base/process";
-import { debianRoot } from "../../lab/install/debian";
+import { startProgram } from "../../src/base/process";
+import { debianRoot } from "../../dev/lab/install/debian";
 
 export interface Sshd {
   port: number;

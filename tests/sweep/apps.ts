@@ -1,10 +1,10 @@
 /** The apps of a swept site. All are in the namespace `shop`. */
-import type { KubeObject } from "../../clients/kube/objectClient";
-import { BACKUP_NAMESPACE, UPLOAD_RESULT_NAME } from "../../contract/backups";
+import type { KubeObject } from "../../src/clients/kube/objectClient";
+import { BACKUP_NAMESPACE, UPLOAD_RESULT_NAME } from "../../src/backups/contract/backups";
 import { backupName } from "../k0s/machines";
 import type { Machines } from "../k0s/machines";
 import type { Objects } from "../k0s/objects";
-import { settingsMap } from "../unit/clients/backups/bucket";
+import { settingsMap } from "../unit/backups/clients/bucket";
 
 const namespace = "shop";
 

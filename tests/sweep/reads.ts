@@ -6,11 +6,11 @@
 import childProcess from "node:child_process";
 import { EventEmitter } from "node:events";
 import { PassThrough } from "node:stream";
-import { ProviderError } from "../../base/errors";
-import { Wait } from "../../base/wait";
-import { ApiConnection } from "../../clients/kube/connection";
-import type { HttpAnswer } from "../../clients/kube/connection";
-import { SshTransport } from "../../clients/ssh/transport";
+import { ProviderError } from "../../src/base/errors";
+import { Wait } from "../../src/base/wait";
+import { ApiConnection } from "../../src/clients/kube/connection";
+import type { HttpAnswer } from "../../src/clients/kube/connection";
+import { SshTransport } from "../../src/clients/ssh/transport";
 import { refusal } from "../k0s/objects";
 import { SOAK } from "../selection";
 

@@ -2,12 +2,12 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { errorText } from "../../base/errors";
-import { revealSecrets } from "../../base/wire";
-import { withoutCommandMarks } from "../../contract/commands";
-import { EXIT, messageWithRemedy } from "../../operations/terminal/errors";
-import type { StackFlags } from "../../operations/terminal/target";
-import type { Terminal } from "../../operations/terminal/terminal";
+import { errorText } from "../../src/base/errors";
+import { revealSecrets } from "../../src/base/wire";
+import { withoutCommandMarks } from "../../src/contract/commands";
+import { EXIT, messageWithRemedy } from "../../src/commands/terminal/errors";
+import type { StackFlags } from "../../src/commands/terminal/target";
+import type { Terminal } from "../../src/commands/terminal/terminal";
 import { operatorOf } from "../remedies/cluster/common";
 import { withoutWaiting } from "../remedies/cluster/operator";
 import type { ClusterOperator } from "../remedies/cluster/operator";

@@ -1,7 +1,7 @@
 /** Follows each recipe of docs/apps.md from the repository of docs/getting-started.md. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { withTree } from "../../gitops/tree/tree";
+import { withTree } from "../../src/gitops/tree/tree";
 import { EVERY_PAGE, blocks, read, section } from "../documents";
 import { firstSite, followEdits } from "../firstRepository";
 import { sectionWithRecipes } from "../recipes";

@@ -3,9 +3,9 @@ import { appendFileSync, existsSync, readFileSync, writeFileSync } from "node:fs
 import { join } from "node:path";
 import { parseDocument } from "yaml";
 import { listWebServices, serviceCurlCommands } from "../../components/gitops/web";
-import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../contract/loadBalancer";
-import { withTree } from "../../gitops/tree/tree";
-import type { SiteModel } from "../../site/model";
+import { CILIUM_L2_VALUES, CILIUM_L2_POLICY, poolOf } from "../../src/contract/loadBalancer";
+import { withTree } from "../../src/gitops/tree/tree";
+import type { SiteModel } from "../../src/site/model";
 import { blocks, read } from "../documents";
 import { parseSite } from "../siteFiles";
 import { saidAbout } from "./gitops/layouts";

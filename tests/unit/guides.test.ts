@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parse } from "yaml";
 import { z } from "zod";
-import { guides, variants } from "../../lab/contract/nixos/sites";
-import { checkout } from "../../lab/paths";
-import { formatSiteIssue, SiteError } from "../../site/parse/issues";
+import { guides, variants } from "../../dev/lab/contract/nixos/sites";
+import { checkout } from "../../dev/lab/paths";
+import { formatSiteIssue, SiteError } from "../../src/site/parse/issues";
 import { parseSite } from "../siteFiles";
 import {
   EVERY_PAGE,

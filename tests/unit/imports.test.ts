@@ -4,19 +4,7 @@ import { dirname, join } from "node:path";
 import { preProcessFile } from "typescript";
 
 const ROOT = join(__dirname, "..", "..");
-const FOLDERS = [
-  "base",
-  "cli",
-  "clients",
-  "components",
-  "contract",
-  "evaluation",
-  "gitops",
-  "observation",
-  "operations",
-  "provider",
-  "site",
-];
+const FOLDERS = ["components", "src"];
 
 function importsOf(file: string): string[] {
   return preProcessFile(readFileSync(join(ROOT, file), "utf8"), true, true)
@@ -47,12 +35,12 @@ test("the product has no import circles", () => {
 });
 
 test("gitops/releases does not import the folders that build on it", () => {
-  const imported = filesIn("gitops/releases").flatMap(importsOf);
-  expect(imported.filter((file) => /^gitops\/(?!releases\/|tree\/)/.test(file))).toEqual([]);
+  const imported = filesIn("src/gitops/releases").flatMap(importsOf);
+  expect(imported.filter((file) => /^src\/gitops\/(?!releases\/|tree\/)/.test(file))).toEqual([]);
 });
 
 test("the check finds a circle that an import of a type closes", () => {
-  const [wait, limit] = ["base/wait.ts", "base/limit.ts"];
+  const [wait, limit] = ["src/base/wait.ts", "src/base/limit.ts"];
   const imports = (file: string): string[] => (file === wait ? [limit] : importsOf(file));
   expect(circlesOf([wait], imports)).toEqual([`${wait} -> ${limit} -> ${wait}`]);
 });

@@ -3,11 +3,11 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { findProgram } from "../../base/programs";
-import { addTargetToCommands } from "../../base/advice";
-import { adviceTargetFor } from "../../operations/terminal/advice";
-import { INSTALL_PULUMI_REMEDY, addPulumiToPath } from "../../operations/terminal/programs";
-import { pulumiCommand } from "../../contract/commands";
+import { findProgram } from "../../src/base/programs";
+import { addTargetToCommands } from "../../src/base/advice";
+import { adviceTargetFor } from "../../src/commands/terminal/advice";
+import { INSTALL_PULUMI_REMEDY, addPulumiToPath } from "../../src/commands/terminal/programs";
+import { pulumiCommand } from "../../src/contract/commands";
 import { EVERY_PAGE, blocks, commands, read, section } from "../documents";
 
 const TOOLS = [

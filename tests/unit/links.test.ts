@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join, normalize, relative } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { EVERY_PAGE, links, read } from "../documents";
 
 /** Installed, built or generated, or recorded from a release that had other pages. */

@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { missingFlakeMessage } from "../../evaluation/evaluate";
-import { withNixHint } from "../../evaluation/hint";
+import { missingFlakeMessage } from "../../src/evaluation/evaluate";
+import { withNixHint } from "../../src/evaluation/hint";
 import { siteArgs } from "../../components/program";
 import { section } from "../documents";
 import { MISTAKES, documented } from "../troubleshooting";

@@ -1,9 +1,9 @@
 /** Names that the program and the provider must spell the same way. */
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
-import { HOST_CHECK_NAMES, defaultImagePath } from "../../contract/names";
-import { CHECK } from "../../provider/resources/hypervisor/checks";
-import { hypervisorResource } from "../../provider/resources/hypervisor";
-import { volumeResource } from "../../provider/resources/volume";
+import { HOST_CHECK_NAMES, defaultImagePath } from "../../src/contract/names";
+import { CHECK } from "../../src/provider/resources/hypervisor/checks";
+import { hypervisorResource } from "../../src/provider/resources/hypervisor";
+import { volumeResource } from "../../src/provider/resources/volume";
 import { plainLabModel } from "../siteFiles";
 import { registerAll } from "./components/registrations";
 

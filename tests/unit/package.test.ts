@@ -2,9 +2,9 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { MIN_NODE_MAJOR } from "../../base/version";
+import { MIN_NODE_MAJOR } from "../../src/base/version";
 import { requireNodeJsVersion } from "../../components/project/nodeVersion";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { EXAMPLES } from "../documents";
 
 const read = (...path: string[]): string => readFileSync(join(checkout, ...path), "utf8");
@@ -67,7 +67,7 @@ test("the tests have the oldest supported SDK, and a newer one", () => {
 
 test("the program requires the Node that the package asks for", () => {
   expect(ours.engines.node).toBe(`>=${MIN_NODE_MAJOR}`);
-  expect(read("support", "prepare.sh")).toContain(`\nNODE_MAJOR=${MIN_NODE_MAJOR}\n`);
+  expect(read("dev", "support", "prepare.sh")).toContain(`\nNODE_MAJOR=${MIN_NODE_MAJOR}\n`);
   expect(() => requireNodeJsVersion(`${MIN_NODE_MAJOR}.0.0`)).not.toThrow();
   expect(() => requireNodeJsVersion("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
 });
@@ -83,10 +83,10 @@ test("the workflows and the types are those of that Node", () => {
 
 test.each([
   ["templates/site/.pulumi.version", "@pulumi/pulumi", "VERSION\n"],
-  ["lab/install/engine.ts", "@pulumi/pulumi", '"VERSION"'],
-  ["lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
-  ["lab/install/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
-  ["lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
+  ["dev/lab/install/engine.ts", "@pulumi/pulumi", '"VERSION"'],
+  ["dev/lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
+  ["dev/lab/install/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
+  ["dev/lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
 ])("%s has the version of %s", (file, name, text) => {
   const version = ours.dependencies[name] ?? ours.devDependencies[name] ?? "none";
   expect(read(file)).toContain(text.replace("VERSION", version));

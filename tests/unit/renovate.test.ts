@@ -1,9 +1,9 @@
 /** The regular expressions of the template's renovate.json. Renovate itself does not run here. */
 import { parse } from "yaml";
 import { z } from "zod";
-import { GITEA_IMAGE_TAG } from "../../gitops/bootstrap/publicGitea";
-import { TEMPLATE_SEEDS } from "../../operations/setup/init/gitops/template";
-import { render } from "../../operations/setup/init/siteText";
+import { GITEA_IMAGE_TAG } from "../../src/gitops/bootstrap/publicGitea";
+import { TEMPLATE_SEEDS } from "../../src/commands/setup/init/gitops/template";
+import { render } from "../../src/commands/setup/init/siteText";
 import { read } from "../documents";
 
 const manager = z.object({

@@ -1,7 +1,7 @@
 /** No output in these pages is typed: tests/screens.ts. */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { blocks, read } from "../documents";
 import { asScreen, expectScreen, readScreens, withoutVaryingParts } from "../screens";
 

@@ -1,6 +1,6 @@
 /** Versions and forms that must agree in several files. A failure names the file to change. */
 import { copyLeaseLabel } from "../../components/lifetime";
-import { MIN_NIX_VERSION } from "../../operations/setup/doctor/local";
+import { MIN_NIX_VERSION } from "../../src/commands/setup/doctor/local";
 import { read } from "../documents";
 
 function find(file: string, pattern: RegExp): string {
@@ -13,13 +13,13 @@ const CHART = /^ {6}version: (\S+)/m;
 const cilium = find("templates/site/gitops/infrastructure/cilium.yaml", CHART);
 const node = find("package.json", /"node": ">=(\d+)"/);
 const sdk = find("package.json", /"@pulumi\/pulumi": "\^(\d+\.\d+)/);
-const engine = find("operations/setup/doctor/local.ts", /OLDEST_PULUMI = \[(.*)\]/);
-const helm = find("operations/setup/doctor/addOns.ts", /OLDEST_HELM = \[(\d+)\]/);
+const engine = find("src/commands/setup/doctor/local.ts", /OLDEST_PULUMI = \[(.*)\]/);
+const helm = find("src/commands/setup/doctor/addOns.ts", /OLDEST_HELM = \[(\d+)\]/);
 
 test.each([
   ["templates/site/stacks/prod.yaml", `name: cilium, version: ${cilium} `],
-  ["lab/kubernetes/addOns.ts", `CILIUM_VERSION = "${cilium}"`],
-  ["lab/kubernetes/cilium/go.mod", `github.com/cilium/cilium v${cilium}\n`],
+  ["dev/lab/kubernetes/addOns.ts", `CILIUM_VERSION = "${cilium}"`],
+  ["dev/lab/kubernetes/cilium/go.mod", `github.com/cilium/cilium v${cilium}\n`],
   ["docs/design.md", `Node ${node}+`],
   ["README.md", `Nix ${MIN_NIX_VERSION.join(".")}+`],
   ["docs/design.md", `Helm ${helm}`],

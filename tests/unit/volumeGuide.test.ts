@@ -8,7 +8,7 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync } from "node:
 import { statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { sha256 } from "../../base/hash";
+import { sha256 } from "../../src/base/hash";
 import { blocks, read } from "../documents";
 
 /** With CUT, the connection to the first host ends after that many bytes in each direction. */

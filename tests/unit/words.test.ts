@@ -1,7 +1,7 @@
 /** Messages and help have one word for each thing. */
 import { execFileSync } from "node:child_process";
 import * as ts from "typescript";
-import { checkout } from "../../lab/paths";
+import { checkout } from "../../dev/lab/paths";
 import { read } from "../documents";
 
 const FOLDERS =

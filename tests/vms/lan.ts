@@ -2,7 +2,7 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
-import { HOSTS, inOperator, namespaceOf } from "../../lab/machines/network";
+import { HOSTS, inOperator, namespaceOf } from "../../dev/lab/machines/network";
 import { execute, lab, until } from "../lab/lab";
 
 export const SERVICE_ADDRESS = "198.18.0.200";

@@ -1,10 +1,10 @@
 /** A controller in a container, and two QEMU workers with the real chart of Cilium. */
 import { basename, join } from "node:path";
-import { CILIUM } from "../../lab/kubernetes/addOns";
-import { KUBERNETES_IN_GUESTS } from "../../lab/kubernetes/ensure";
-import { imageOf } from "../../lab/realK0s/images";
-import { NETWORKS } from "../../lab/realK0s/site";
-import { ensureWorkerFiles } from "../../lab/vms/root";
+import { CILIUM } from "../../dev/lab/kubernetes/addOns";
+import { KUBERNETES_IN_GUESTS } from "../../dev/lab/kubernetes/ensure";
+import { imageOf } from "../../dev/lab/realK0s/images";
+import { NETWORKS } from "../../dev/lab/realK0s/site";
+import { ensureWorkerFiles } from "../../dev/lab/vms/root";
 import { WORKER_ADDRESS, clusterSite } from "../lab/cluster";
 import { LabGitOps, servedChart } from "../lab/gitOpsSite";
 import { STACK, on, start } from "../lab/lab";

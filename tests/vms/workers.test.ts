@@ -2,8 +2,8 @@
  * Real kernels, kubelets, containers, Cilium and Ceph under `pulumi up`. Each scenario continues
  * with the cluster of the previous one.
  */
-import { STOPPING } from "../../contract/loadBalancer";
-import { NETWORKS } from "../../lab/realK0s/site";
+import { STOPPING } from "../../src/contract/loadBalancer";
+import { NETWORKS } from "../../dev/lab/realK0s/site";
 import { WORKER_ADDRESS } from "../lab/cluster";
 import {
   awaitBuilt,

@@ -1,5 +1,5 @@
 /** A record that a newer release wrote is refused in the preview: its content may mean anything. */
-import { makeOwnershipRecord } from "../../../base/ownership";
+import { makeOwnershipRecord } from "../../../src/base/ownership";
 import { configOf, hypervisor } from "../inputs";
 import { ProviderProcess, failure, urn } from "../providerProcess";
 import { ADDRESSES, cluster, memberOf } from "../scriptedCluster";

@@ -1,8 +1,8 @@
 /** The compiled package still offers what the last release offered: exports, types and commands. */
 import { join } from "node:path";
 import ts from "typescript";
-import { checkout } from "../../../lab/paths";
-import { commandOffers, declarations, offers, packageOffers } from "../../../lab/release/offers";
+import { checkout } from "../../../dev/lab/paths";
+import { commandOffers, declarations, offers, packageOffers } from "../../../dev/lab/release/offers";
 import { releasesWith } from "../../releases";
 
 const PACKAGE = "offers/package.json";

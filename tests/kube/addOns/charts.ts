@@ -2,7 +2,7 @@
 import { createReadStream } from "node:fs";
 import { createServer } from "node:http";
 import { basename, join, resolve } from "node:path";
-import { freePorts } from "../../../lab/machines/freePorts";
+import { freePorts } from "../../../dev/lab/machines/freePorts";
 import { definitionOf } from "../kinds";
 import type { Harness } from "./harness";
 
@@ -80,7 +80,7 @@ export async function serveCharts({ home, write, sh }: Harness) {
     write(`sources/${name}-${version}/Chart.yaml`, chart);
     write(`sources/${name}-${version}/templates/all.yaml`, template);
   }
-  const lab = resolve(__dirname, "../../../lab/gitops/charts");
+  const lab = resolve(__dirname, "../../../dev/lab/gitops/charts");
   await sh(`helm package sources/* -d charts
     helm package '${lab}/openebs' '${lab}/gitea' --version 1.0.0 -d charts
     helm repo index charts`);

@@ -3,12 +3,12 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { Restic } from "../../../clients/backups/restic";
-import { ensureRestic } from "../../../lab/kubernetes/backupPrograms";
-import { captureMoment } from "../../../provider/agent/moment/capture";
-import type { CaptureJob, CaptureVolume, ResticPass } from "../../../provider/agent/moment/job";
-import { saveFiles } from "../../../provider/agent/pass";
-import { fillDirectory } from "../../../provider/agent/restore";
+import { Restic } from "../../../src/backups/clients/restic";
+import { ensureRestic } from "../../../dev/lab/kubernetes/backupPrograms";
+import { captureMoment } from "../../../src/backups/agent/moment/capture";
+import type { CaptureJob, CaptureVolume, ResticPass } from "../../../src/backups/agent/moment/job";
+import { saveFiles } from "../../../src/backups/agent/pass";
+import { fillDirectory } from "../../../src/backups/agent/restore";
 import { createEmptyRepository } from "../emptyRepository";
 
 export const sh = (script: string, cwd: string) =>

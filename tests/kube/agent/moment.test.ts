@@ -3,8 +3,8 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { statSync } from "node:fs";
 import { join } from "node:path";
-import { NotOneMoment } from "../../../provider/agent/moment/job";
-import type { CaptureJob, CaptureVolume } from "../../../provider/agent/moment/job";
+import { NotOneMoment } from "../../../src/backups/agent/moment/job";
+import type { CaptureJob, CaptureVolume } from "../../../src/backups/agent/moment/job";
 import { describeFiles, sh, useAgentBench } from "./bench";
 
 type WhilePaused = CaptureJob<CaptureVolume>["whilePaused"];

@@ -1,6 +1,6 @@
 /** The agent puts one path back into a volume whose app runs. */
-import { Restic } from "../../../clients/backups/restic";
-import { putBackPath } from "../../../provider/agent/putBack";
+import { Restic } from "../../../src/backups/clients/restic";
+import { putBackPath } from "../../../src/backups/agent/putBack";
 import { describeFiles, sh, useAgentBench } from "./bench";
 
 const makeBench = useAgentBench();

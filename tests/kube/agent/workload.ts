@@ -3,7 +3,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { Dice } from "../../unit/operations/recover/model/dice";
+import { Dice } from "../../unit/recovery/commands/recover/model/dice";
 
 /** Runs app.py. Its calls block, so that an action can come just before a step of the backup. */
 export function startApp(directory: string) {

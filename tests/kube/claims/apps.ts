@@ -1,18 +1,18 @@
 /** An app with two PVCs comes back whole, and its pod waits until then. */
-import { statusConditions } from "../../../clients/kube/objectClient";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
-import { podsApiPath } from "../../../clients/kube/podPaths";
+import { statusConditions } from "../../../src/clients/kube/objectClient";
+import type { KubeRequestSender } from "../../../src/clients/kube/objectClient";
+import { podsApiPath } from "../../../src/clients/kube/podPaths";
 import {
   PV_API,
   claimsApiPath,
   getPersistentVolume,
   getPvc,
   listVolumeClaims,
-} from "../../../clients/kube/volumes";
-import { oweData } from "../../../clients/owed/records";
-import type { BackupAgents } from "../../../observation/backupAgent";
-import { reattachVolumes } from "../../../operations/backups/volumes/reattach";
-import { findErasableVolume } from "../../../operations/erase/releasedVolume";
+} from "../../../src/clients/kube/volumes";
+import { oweData } from "../../../src/pvcs/clients/owed/records";
+import type { BackupAgents } from "../../../src/backups/observation/agent";
+import { reattachVolumes } from "../../../src/pvcs/commands/reattach/reattach";
+import { findErasableVolume } from "../../../src/pvcs/commands/erase/releasedVolume";
 import { limits } from "../cluster";
 import { NODE, claimSpec, soon } from "../storage";
 import { cluster } from "./harness";

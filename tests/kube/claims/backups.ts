@@ -1,8 +1,8 @@
 /** Which PVCs get a backup, and what the commands say about one that is not complete. */
 import { existsSync, rmSync } from "node:fs";
-import { ProviderError } from "../../../base/errors";
-import { PV_API } from "../../../clients/kube/volumes";
-import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../../contract/backups";
+import { ProviderError } from "../../../src/base/errors";
+import { PV_API } from "../../../src/clients/kube/volumes";
+import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../../src/backups/contract/backups";
 import { claimSpec } from "../storage";
 import { EXCLUDED_NAMESPACE, TAINTED, cluster } from "./harness";
 import { BackupNamespace, annotated } from "./namespace";

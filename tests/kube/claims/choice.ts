@@ -1,9 +1,9 @@
 /** Which backup a restore takes, also if two clusters have made some. */
 import { join } from "node:path";
 import { z } from "zod";
-import { pause } from "../../../base/wait";
-import { BACKUP_OPTIONS_ANNOTATION } from "../../../contract/backups";
-import { REPOSITORIES, unpackRecordedBucket } from "../../../lab/release/bucket";
+import { pause } from "../../../src/base/wait";
+import { BACKUP_OPTIONS_ANNOTATION } from "../../../src/backups/contract/backups";
+import { REPOSITORIES, unpackRecordedBucket } from "../../../dev/lab/release/bucket";
 import { releasesWith } from "../../releases";
 import { cluster } from "./harness";
 import { BackupNamespace, readFiles, snapshotIds } from "./namespace";

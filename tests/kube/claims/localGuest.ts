@@ -1,9 +1,9 @@
 /** A guest whose scripts run on this machine, where the tests keep the directories of volumes. */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { ProviderError } from "../../../base/errors";
-import { assembleScript, encodeScriptParameters } from "../../../clients/ssh/script";
-import type { HostClient } from "../../../clients/host/host";
+import { ProviderError } from "../../../src/base/errors";
+import { assembleScript, encodeScriptParameters } from "../../../src/clients/ssh/script";
+import type { HostClient } from "../../../src/clients/host/host";
 
 /** Directory of a volume -> what happens before it is sent. */
 export const beforeSend = new Map<string, () => Promise<unknown>>();

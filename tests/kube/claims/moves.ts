@@ -1,8 +1,8 @@
 /** `pvc move`, with the real scripts of the guests. */
 import { existsSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import type { KubeRequestSender } from "../../../clients/kube/objectClient";
-import { getPersistentVolume } from "../../../clients/kube/volumes";
+import type { KubeRequestSender } from "../../../src/clients/kube/objectClient";
+import { getPersistentVolume } from "../../../src/clients/kube/volumes";
 import { limits } from "../cluster";
 import { reattachOne } from "../reattach";
 import { NODE } from "../storage";

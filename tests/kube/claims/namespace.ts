@@ -1,11 +1,11 @@
 /** The namespace of one test, and a repository that only this test uses. */
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { readBackupSettings } from "../../../clients/backups/installation";
-import { judgeClaimBackups } from "../../../clients/backups/judge";
-import type { BucketAccess } from "../../../clients/backups/restic";
-import { parsePod } from "../../../clients/kube/objects";
-import { podsApiPath } from "../../../clients/kube/podPaths";
+import { readBackupSettings } from "../../../src/backups/clients/installation";
+import { judgeClaimBackups } from "../../../src/backups/clients/judge";
+import type { BucketAccess } from "../../../src/backups/clients/restic";
+import { parsePod } from "../../../src/clients/kube/objects";
+import { podsApiPath } from "../../../src/clients/kube/podPaths";
 import {
   PV_API,
   getPersistentVolume,
@@ -13,16 +13,16 @@ import {
   listPersistentVolumes,
   listVolumeClaims,
   pvcApiPath,
-} from "../../../clients/kube/volumes";
-import { listOwedData } from "../../../clients/owed/records";
-import { withoutCommandMarks } from "../../../contract/commands";
-import { helmMerge } from "../../../contract/json";
-import type { JsonMap } from "../../../contract/json";
-import { listBucketSnapshots } from "../../../observation/backupAgent";
-import type { BackupAgents } from "../../../observation/backupAgent";
-import { explainCheckFaults } from "../../../operations/status/findings/backupFaults";
-import { judgeOwedData } from "../../../operations/status/findings/claimData";
-import { run } from "../../../support/command";
+} from "../../../src/clients/kube/volumes";
+import { listOwedData } from "../../../src/pvcs/clients/owed/records";
+import { withoutCommandMarks } from "../../../src/contract/commands";
+import { helmMerge } from "../../../src/contract/json";
+import type { JsonMap } from "../../../src/contract/json";
+import { listBucketSnapshots } from "../../../src/backups/observation/agent";
+import type { BackupAgents } from "../../../src/backups/observation/agent";
+import { explainCheckFaults } from "../../../src/backups/commands/findings/backupFaults";
+import { judgeOwedData } from "../../../src/pvcs/commands/status/findings";
+import { run } from "../../../dev/support/command";
 import { createEmptyRepository } from "../emptyRepository";
 import { claimOf, claimSpec, podSpec, soon } from "../storage";
 import { cluster } from "./harness";

@@ -1,6 +1,6 @@
 /** The holder of a restore gets a node and a volume wherever the app does. */
-import { podsApiPath } from "../../../clients/kube/podPaths";
-import { PV_API, getPersistentVolume } from "../../../clients/kube/volumes";
+import { podsApiPath } from "../../../src/clients/kube/podPaths";
+import { PV_API, getPersistentVolume } from "../../../src/clients/kube/volumes";
 import { claimSpec, podSpec, soon } from "../storage";
 import { TAINTED, cluster } from "./harness";
 import { BackupNamespace, annotated } from "./namespace";

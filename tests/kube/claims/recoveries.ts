@@ -1,12 +1,12 @@
 /** The steps of `recover` for PVCs: an app never starts before its data. */
-import { getPvc } from "../../../clients/kube/volumes";
-import { listOwedData } from "../../../clients/owed/records";
-import type { DataSource } from "../../../contract/owedData";
-import type { PlannedData } from "../../../contract/recovery";
-import { withClaimWork } from "../../../operations/backups/claims/work";
-import type { ClaimWorkWithHosts } from "../../../operations/backups/claims/work";
-import { settleNamespaces } from "../../../operations/recover/cluster/claims";
-import { owePlannedData, selectStillDue } from "../../../provider/resources/k0sCluster/plannedData";
+import { getPvc } from "../../../src/clients/kube/volumes";
+import { listOwedData } from "../../../src/pvcs/clients/owed/records";
+import type { DataSource } from "../../../src/pvcs/contract/owedData";
+import type { PlannedData } from "../../../src/recovery/contract/recovery";
+import { withClaimWork } from "../../../src/pvcs/commands/work";
+import type { ClaimWorkWithHosts } from "../../../src/pvcs/commands/work";
+import { settleNamespaces } from "../../../src/recovery/commands/recover/cluster/pvcs";
+import { owePlannedData, selectStillDue } from "../../../src/recovery/provider/plannedData";
 import { NODE, soon } from "../storage";
 import { cluster } from "./harness";
 import { BackupNamespace, snapshotIds } from "./namespace";

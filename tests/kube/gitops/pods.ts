@@ -8,10 +8,10 @@ import { mkdirSync, openSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { z } from "zod";
-import { freePorts } from "../../../lab/machines/freePorts";
-import { GiteaProgram } from "../../../lab/gitea/program";
-import { addOnDirectory } from "../../../lab/kubernetes/ensure";
-import type { KubeObject } from "../../../clients/kube/objectClient";
+import { freePorts } from "../../../dev/lab/machines/freePorts";
+import { GiteaProgram } from "../../../dev/lab/gitea/program";
+import { addOnDirectory } from "../../../dev/lab/kubernetes/ensure";
+import type { KubeObject } from "../../../src/clients/kube/objectClient";
 import type { Cluster } from "../cluster";
 
 const texts = z.record(z.string(), z.string());

@@ -1,12 +1,12 @@
 /** Random edits of a tree with claims, and accidents between them. No file may be lost. */
-import { pvcTitle, getPvc } from "../../../clients/kube/volumes";
-import type { PvcName } from "../../../clients/kube/volumes";
-import { dig, textAt } from "../../../gitops/tree/json";
-import { KUSTOMIZATION } from "../../../gitops/forecast/inventory";
-import type { RealFlux } from "../../../lab/realFlux/controllers";
-import { FluxTree } from "../../../lab/realFlux/tree";
-import { readRetention } from "../../../operations/stack/releasedVolumes";
-import { retainVolumes } from "../../../clients/kube/retain";
+import { pvcTitle, getPvc } from "../../../src/clients/kube/volumes";
+import type { PvcName } from "../../../src/clients/kube/volumes";
+import { dig, textAt } from "../../../src/gitops/tree/json";
+import { KUSTOMIZATION } from "../../../src/gitops/forecast/inventory";
+import type { RealFlux } from "../../../dev/lab/realFlux/controllers";
+import { FluxTree } from "../../../dev/lab/realFlux/tree";
+import { readRetention } from "../../../src/pvcs/commands/releasedVolumes";
+import { retainVolumes } from "../../../src/pvcs/clients/retain";
 import { stepsUpTo } from "../../sample";
 import { accidentsIn } from "../accidents";
 import type { Accident } from "../accidents";

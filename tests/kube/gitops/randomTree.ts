@@ -1,8 +1,8 @@
 /** A tree of nested Kustomizations and ConfigMaps or claims, and its random edits. */
 import fc from "fast-check";
-import { helmMerge } from "../../../gitops/tree/json";
-import type { JsonMap } from "../../../gitops/tree/json";
-import type { FluxTree } from "../../../lab/realFlux/tree";
+import { helmMerge } from "../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../src/gitops/tree/json";
+import type { FluxTree } from "../../../dev/lab/realFlux/tree";
 
 /** A ConfigMap, or with `path` a Kustomization. `directory` has its manifest. */
 interface Item {

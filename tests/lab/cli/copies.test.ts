@@ -2,9 +2,9 @@
 import { readFileSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { CopiesProject } from "../../../lab/stack/copies";
-import { readLabSite } from "../../../lab/stack/site";
-import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
+import { CopiesProject } from "../../../dev/lab/stack/copies";
+import { readLabSite } from "../../../dev/lab/stack/site";
+import { WITHOUT_PASSPHRASE } from "../../../dev/lab/standIns/keyService";
 import { sample } from "../../sample";
 import { soakDescribe, soakTest } from "../../selection";
 import { GITEA_CHART, LabGitOps, giteaChart, labChart } from "../gitOpsSite";

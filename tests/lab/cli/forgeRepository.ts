@@ -7,11 +7,11 @@ import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { stringify } from "yaml";
 import { z } from "zod";
-import { shellWord } from "../../../base/shell";
-import { LabForge } from "../../../lab/gitea/forge";
-import { inOperator } from "../../../lab/machines/network";
-import { labEnvironment } from "../../../lab/stack/environment";
-import { run } from "../../../support/command";
+import { shellWord } from "../../../src/base/shell";
+import { LabForge } from "../../../dev/lab/gitea/forge";
+import { inOperator } from "../../../dev/lab/machines/network";
+import { labEnvironment } from "../../../dev/lab/stack/environment";
+import { run } from "../../../dev/support/command";
 import { until } from "../lab";
 import { UserRepository } from "../userRepository";
 

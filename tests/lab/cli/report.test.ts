@@ -3,8 +3,8 @@
  * which render the recordings as comments.
  */
 import { soakTest } from "../../selection";
-import { buildPreview } from "../../../operations/plan/build";
-import type { PreviewResult } from "../../../operations/plan/build";
+import { buildPreview } from "../../../src/commands/plan/build";
+import type { PreviewResult } from "../../../src/commands/plan/build";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -7,10 +7,10 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { stringify } from "yaml";
-import { inOperator } from "../../../lab/machines/network";
-import { checkout } from "../../../lab/paths";
-import { labEnvironment } from "../../../lab/stack/environment";
-import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
+import { inOperator } from "../../../dev/lab/machines/network";
+import { checkout } from "../../../dev/lab/paths";
+import { labEnvironment } from "../../../dev/lab/stack/environment";
+import { WITHOUT_PASSPHRASE } from "../../../dev/lab/standIns/keyService";
 import { MAIN, execute, on, until } from "../lab";
 import { labSite } from "../site";
 
@@ -88,7 +88,7 @@ export class TwoStacks {
       return [name, { hypervisor, ip, vcpu: 1, memory: "128MiB", running: false, volumes }];
     });
     const site = {
-      flake: `path:${join(checkout, "lab", "flake")}`,
+      flake: `path:${join(checkout, "dev", "lab", "flake")}`,
       ssh: lab.get("ssh"),
       network: lab.get("network"),
       hypervisors: { [hypervisor]: lab.getIn(["hypervisors", hypervisor]) },

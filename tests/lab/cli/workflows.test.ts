@@ -2,8 +2,8 @@
 import { existsSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { labEnvironment } from "../../../lab/stack/environment";
-import { SITE_FILE } from "../../../lab/walkthrough/repository";
+import { labEnvironment } from "../../../dev/lab/stack/environment";
+import { SITE_FILE } from "../../../dev/lab/walkthrough/repository";
 import { soakDescribe } from "../../selection";
 import { execute, leftOn, ok, on, until } from "../lab";
 import { ONLY_KW2 } from "../site";

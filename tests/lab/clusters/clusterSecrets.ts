@@ -3,7 +3,7 @@
  * leak while it is founded and a worker joins, and proves that the search works.
  */
 import { gunzipSync } from "node:zlib";
-import { dummyJoinToken } from "../../../clients/k0s/joinToken";
+import { dummyJoinToken } from "../../../src/clients/k0s/joinToken";
 import { soakTest } from "../../selection";
 import { clusterSite } from "../cluster";
 import { STACK, lab, on, pulumi, start, until } from "../lab";
@@ -85,7 +85,7 @@ export async function foundWatched(site: SiteCopy): Promise<void> {
 export function clusterSecrets(site: SiteCopy): void {
   test("a founding and a join leave no secret anywhere", async () => {
     // Proves that the samples, also from guests, and the log of the engine were collected.
-    expect(seen).toContain("provider/main.js");
+    expect(seen).toContain("src/provider/main.js");
     expect(seen).toContain("kube-apiserver");
     expect(seen).toMatch(/"msg":"Provider\[/);
     expect(leaks(seen, secrets)).toEqual([]);

@@ -1,6 +1,6 @@
 /** A cluster comes into being once, comes back by itself, and ends: K0sCluster in the lab. */
-import { ADMIN_ACCOUNT } from "../../../clients/k0s/adminAccount";
-import { buildPreview } from "../../../operations/plan/build";
+import { ADMIN_ACCOUNT } from "../../../src/clients/k0s/adminAccount";
+import { buildPreview } from "../../../src/commands/plan/build";
 import { soakTest } from "../../selection";
 import {
   awaitK0sStatus,

@@ -3,9 +3,9 @@
  * of claims is in pods/drill.
  */
 import { dirname, join } from "node:path";
-import { sha256 } from "../../../base/hash";
-import { urnPrefixForStack } from "../../../base/urn";
-import { labKey } from "../../../lab/machines/keys";
+import { sha256 } from "../../../src/base/hash";
+import { urnPrefixForStack } from "../../../src/base/urn";
+import { labKey } from "../../../dev/lab/machines/keys";
 import { soakDescribe } from "../../selection";
 import { caFingerprint, clusterSite, each, expectMembers, kubectl, useCluster } from "../cluster";
 import { shortenSilence } from "../heartbeats";

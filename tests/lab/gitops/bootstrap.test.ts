@@ -6,9 +6,9 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { tryReadFile } from "../../../base/files";
-import { buildPreview } from "../../../operations/plan/build";
-import { temporaryDirectory } from "../../../lab/stack/environment";
+import { tryReadFile } from "../../../src/base/files";
+import { buildPreview } from "../../../src/commands/plan/build";
+import { temporaryDirectory } from "../../../dev/lab/stack/environment";
 import { readRecording } from "../../previewRecordings";
 import { soakTest } from "../../selection";
 import { auditedBefore, isOfStack } from "../audit";
@@ -182,7 +182,7 @@ test("one up from bare hypervisors ends with Flux at the commit, and shows no se
   const { code, seen } = await watched("up", "--yes", "--skip-preview");
   if (code !== 0) throw new Error(seen.slice(0, 20_000));
   // Proves that the processes were sampled.
-  expect(seen).toContain("provider/main.js");
+  expect(seen).toContain("src/provider/main.js");
   expect(leaks(seen, SECRETS)).toEqual([]);
   const revision = await kubectl(
     "c1",

@@ -1,7 +1,7 @@
 /** The commit of the preview that the README shows. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { PulumiRunOutput } from "../../../operations/pulumi/engine";
+import type { PulumiRunOutput } from "../../../src/commands/pulumi/engine";
 import { gitIn } from "../gitOpsSite";
 import { recorded } from "../previewRecording";
 

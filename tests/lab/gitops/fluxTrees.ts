@@ -4,8 +4,8 @@ import {
   CLUSTER_SECRETS,
   SETTINGS_MAP,
   rootKustomization,
-} from "../../../gitops/tree/pulumiObjects";
-import { errorText } from "../../../contract/errors";
+} from "../../../src/gitops/tree/pulumiObjects";
+import { errorText } from "../../../src/contract/errors";
 import { settingsOf } from "../../fixtures/gitops-trees/trees";
 import { kubectl } from "../cluster";
 import { apply, gitRepository } from "../flux";

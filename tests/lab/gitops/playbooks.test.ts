@@ -3,7 +3,7 @@ import { createHash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument, stringify } from "yaml";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 import * as playbooks from "../../playbookRepository";
 import { soakDescribe } from "../../selection";
 import { clusterSite, expectMembers, caFingerprint, kubectl, useCluster } from "../cluster";
@@ -85,7 +85,7 @@ soakDescribe("a repository of the playbooks", () => {
     const ca = await caFingerprint("c1");
     await initFromInventory(place("site"), "ansible/inventory.yaml");
     // The lab cannot build NixOS.
-    editSite("flake", `path:${join(checkout, "lab", "flake")}`);
+    editSite("flake", `path:${join(checkout, "dev", "lab", "flake")}`);
     await ok(pulumi("config", "set", "site", place("site", SITE_FILE), STACK));
 
     const text = await previewText();

@@ -6,7 +6,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 import { writeRecording } from "../../previewRecordings";
 import { previewOfCommit } from "./fluxPreview";
 import { up } from "../lab";

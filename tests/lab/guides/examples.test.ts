@@ -3,8 +3,8 @@ import { cpSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:f
 import { randomUUID } from "node:crypto";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout, labSource } from "../../../lab/paths";
-import { installPackage } from "../../../lab/walkthrough/repository";
+import { checkout, labSource } from "../../../dev/lab/paths";
+import { installPackage } from "../../../dev/lab/walkthrough/repository";
 import { soakDescribe } from "../../selection";
 import { plainLabModel } from "../../siteFiles";
 import { terminate } from "../kill";

@@ -4,14 +4,14 @@
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { ensureBackupPrograms } from "../../../lab/pods/backups";
-import { useRealPods } from "../../../lab/pods/choice";
-import { ensurePodPrograms } from "../../../lab/pods/programs";
-import { readLabSite } from "../../../lab/stack/site";
-import { writeGitOpsTree } from "../../../lab/standIns/gitops";
-import { BACKUP_KEYS } from "../../../lab/standIns/objectStore";
-import { BACKUP_STEPS } from "../../../lab/walkthrough/backups";
-import type { BackupStage } from "../../../lab/walkthrough/backups";
+import { ensureBackupPrograms } from "../../../dev/lab/pods/backups";
+import { useRealPods } from "../../../dev/lab/pods/choice";
+import { ensurePodPrograms } from "../../../dev/lab/pods/programs";
+import { readLabSite } from "../../../dev/lab/stack/site";
+import { writeGitOpsTree } from "../../../dev/lab/standIns/gitops";
+import { BACKUP_KEYS } from "../../../dev/lab/standIns/objectStore";
+import { BACKUP_STEPS } from "../../../dev/lab/walkthrough/backups";
+import type { BackupStage } from "../../../dev/lab/walkthrough/backups";
 import { soakDescribe } from "../../selection";
 import { terminate } from "../kill";
 import { awaitBuilt, ok } from "../lab";

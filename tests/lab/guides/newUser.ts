@@ -7,12 +7,12 @@ import { cpSync, mkdirSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
 import { appendFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { homedir, tmpdir } from "node:os";
 import { join, relative } from "node:path";
-import { shellWord } from "../../../base/shell";
-import { run } from "../../../support/command";
-import { labEnvironment } from "../../../lab/stack/environment";
-import { inOperator } from "../../../lab/machines/network";
-import { checkout, labSource, newestDirectory } from "../../../lab/paths";
-import { sshConfigFile } from "../../../lab/machines/ssh";
+import { shellWord } from "../../../src/base/shell";
+import { run } from "../../../dev/support/command";
+import { labEnvironment } from "../../../dev/lab/stack/environment";
+import { inOperator } from "../../../dev/lab/machines/network";
+import { checkout, labSource, newestDirectory } from "../../../dev/lab/paths";
+import { sshConfigFile } from "../../../dev/lab/machines/ssh";
 import { blocks, overlaid, section } from "../../documents";
 import { ok, on, start } from "../lab";
 import type { Ended, Started } from "../lab";
@@ -170,7 +170,7 @@ export class NewUser {
     const author = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
     const git = (...words: string[]) => run(["git", "-C", this.published, ...author, ...words]);
     await git("init", "--quiet");
-    for (const part of ["templates", "operations"]) useLabCharts(join(this.published, part));
+    for (const part of ["templates", "src/commands"]) useLabCharts(join(this.published, part));
     await git("add", "--all");
     await git("commit", "--quiet", "--no-gpg-sign", "--message", "The checkout");
   }

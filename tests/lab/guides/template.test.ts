@@ -4,8 +4,8 @@ import { renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { soakDescribe, soakTest } from "../../selection";
-import { checkout } from "../../../lab/paths";
-import { ENDPOINT, planOf } from "../../../lab/walkthrough/stage";
+import { checkout } from "../../../dev/lab/paths";
+import { ENDPOINT, planOf } from "../../../dev/lab/walkthrough/stage";
 import {
   ADD_ON_STEPS,
   EDIT_MEMORY,
@@ -13,7 +13,7 @@ import {
   FORM_CLUSTER,
   SWITCH_LIVE,
   checkDestroyed,
-} from "../../../lab/walkthrough/steps";
+} from "../../../dev/lab/walkthrough/steps";
 import { terminate } from "../kill";
 import { awaitBuilt, ok, outputOf, start } from "../lab";
 import type { Started } from "../lab";
@@ -110,7 +110,7 @@ soakTest("a preview has the whole plan, and runs nothing of our checkout", async
   const installed = join(user.directory, "node_modules", "pulumi-microvm", "bin");
   expect(loaded).toContain(join(user.directory, "index.js"));
   expect(loaded).toContain(join(installed, "library.js"));
-  expect(loaded).toContain(join(installed, "provider", "main.js"));
+  expect(loaded).toContain(join(installed, "src", "provider", "main.js"));
   const ours = loaded.filter((file) => file.startsWith(`${checkout}/`));
   expect(ours.filter((file) => !file.includes("/node_modules/"))).toEqual([]);
 });

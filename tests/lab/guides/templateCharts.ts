@@ -1,7 +1,7 @@
 /** The lab's charts in place of the public ones that the template names. */
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { labSource } from "../../../lab/paths";
+import { labSource } from "../../../dev/lab/paths";
 import { read } from "../../documents";
 import { execute, start } from "../lab";
 import type { Started } from "../lab";

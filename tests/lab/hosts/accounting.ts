@@ -32,7 +32,7 @@ export async function costs(
   return Promise.all(hosts.map((host, index) => end(host, starts[index] ?? 0)));
 }
 
-/** Returns the PID of our own login. The lab's sshd logs each command: lab/flake/etc/ssh. */
+/** Returns the PID of our own login. The lab's sshd logs each command: dev/lab/flake/etc/ssh. */
 async function begin(host: string): Promise<number> {
   const accounting = `${FROM_NOW}; : > ${ACCOUNT}; ${account(`"${ACCOUNT}"`)}`;
   return Number(await on(host, `${ALONE}; ${accounting}; echo $PPID`));

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { soakTest } from "../../selection";
-import { benchSite } from "../../../bench/site";
-import { checkout } from "../../../lab/paths";
-import { hostKey } from "../../../lab/machines/ssh";
-import { HOSTS } from "../../../lab/machines/network";
+import { benchSite } from "../../../dev/bench/site";
+import { checkout } from "../../../dev/lab/paths";
+import { hostKey } from "../../../dev/lab/machines/ssh";
+import { HOSTS } from "../../../dev/lab/machines/network";
 import { costs, type Cost } from "./accounting";
 import { execute, ok, pulumi } from "../lab";
 
@@ -28,7 +28,7 @@ afterAll(async () => {
 
 async function converge(vms: number): Promise<void> {
   const hosts = HOSTS.map((host) => ({ ...host, hostKey: hostKey(host) }));
-  writeFileSync(siteFile, benchSite(vms, hosts, `path:${join(checkout, "lab", "flake")}`));
+  writeFileSync(siteFile, benchSite(vms, hosts, `path:${join(checkout, "dev", "lab", "flake")}`));
   await ok(pulumi("up", "--yes", "--skip-preview", STACK));
 }
 
@@ -65,7 +65,7 @@ soakTest(
     const files = readdirSync(loads).map((name) => readFileSync(join(loads, name), "utf8"));
     const loaded = files.join("").split("\n");
     expect(loaded).toContain(join(checkout, "bin", "index.js"));
-    expect(loaded).toContain(join(checkout, "bin", "provider", "main.js"));
+    expect(loaded).toContain(join(checkout, "bin", "src", "provider", "main.js"));
     // Pulumi's SDK loads typescript.js for its function serializer, but compiles nothing with it.
     expect(loaded.filter((file) => /ts-node|\/_?tsc\b|@swc|esbuild|\.tsx?$/.test(file))).toEqual(
       [],

@@ -1,8 +1,8 @@
 /** Two operators at once, and two stacks on one host. */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../../lab/paths";
-import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
+import { checkout } from "../../../dev/lab/paths";
+import { WITHOUT_PASSPHRASE } from "../../../dev/lab/standIns/keyService";
 import { Gate, startUp } from "../kill";
 import { GOOD, bootOf, guests } from "../ownSystem";
 import { soakTest } from "../../selection";

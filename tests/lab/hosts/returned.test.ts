@@ -1,6 +1,6 @@
 /** A lost host boots again, with a VM that a recovery has made anew on the other host. */
-import { cutPower } from "../../../lab/machines/hosts";
-import { HOSTS } from "../../../lab/machines/network";
+import { cutPower } from "../../../dev/lab/machines/hosts";
+import { HOSTS } from "../../../dev/lab/machines/network";
 import { soakTest } from "../../selection";
 import { expectNoChanges, failingUp, ok, on, program, reboot, until } from "../lab";
 import { RECOVER } from "../losses";

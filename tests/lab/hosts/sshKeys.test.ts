@@ -2,7 +2,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { operatorKey, sshConfigFile } from "../../../lab/machines/ssh";
+import { operatorKey, sshConfigFile } from "../../../dev/lab/machines/ssh";
 import { followRemedy } from "../../remedies/follow";
 import { soakDescribe } from "../../selection";
 import { keygen } from "../../ssh/sshd";

@@ -2,8 +2,8 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { attempt, run } from "../../../support/command";
-import type * as Network from "../../../lab/machines/network";
+import { attempt, run } from "../../../dev/support/command";
+import type * as Network from "../../../dev/lab/machines/network";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-namespaces-"));
 let network: typeof Network;
@@ -11,7 +11,7 @@ let operator: string;
 
 beforeAll(async () => {
   jest.replaceProperty(process, "env", { ...process.env, PULUMI_MICROVM_LAB_DIR: directory });
-  network = await import("../../../lab/machines/network");
+  network = await import("../../../dev/lab/machines/network");
   operator = network.inOperator([]).at(-1) ?? "";
 });
 afterEach(async () => {

@@ -3,7 +3,7 @@
  * addresses and moves leases. `npm run test:vms` has the real Cilium, and real calls.
  */
 import { join } from "node:path";
-import { STOPPING } from "../../../contract/loadBalancer";
+import { STOPPING } from "../../../src/contract/loadBalancer";
 import { clusterSite, kubectl, useCluster } from "../cluster";
 import { GITEA_CHART, LabGitOps, labChart } from "../gitOpsSite";
 import { expectNoChanges, failingPreview, lab, ok, on, preview, previewText } from "../lab";

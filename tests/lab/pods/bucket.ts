@@ -1,5 +1,5 @@
 /** The bucket of the backups in the lab: an S3 server, and restic on the operator's machine. */
-import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../lab/standIns/objectStore";
+import { OBJECT_STORE_KEY, objectStoreCommand } from "../../../dev/lab/standIns/objectStore";
 import { OPERATOR } from "../guides/templateCharts";
 import { STACK_NAME, execute, lab, outputOf, start, until } from "../lab";
 

@@ -4,9 +4,9 @@
  */
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { HOSTS } from "../../../lab/machines/network";
-import { sshCommand, sshTarget } from "../../../lab/machines/ssh";
-import { run } from "../../../support/command";
+import { HOSTS } from "../../../dev/lab/machines/network";
+import { sshCommand, sshTarget } from "../../../dev/lab/machines/ssh";
+import { run } from "../../../dev/support/command";
 import { expectScreen } from "../../screens";
 import { soakDescribe } from "../../selection";
 import { each, kubectl } from "../cluster";

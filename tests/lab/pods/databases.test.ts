@@ -4,7 +4,7 @@
  * XFS. The tests build on each other.
  */
 import { parseAllDocuments } from "yaml";
-import { providePostgres } from "../../../lab/pods/postgres";
+import { providePostgres } from "../../../dev/lab/pods/postgres";
 import { stepsUpTo } from "../../sample";
 import { soakDescribe } from "../../selection";
 import { ok, on, program, resultOf, up } from "../lab";

@@ -5,8 +5,8 @@
  */
 import { cpSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
-import { checkout } from "../../../lab/paths";
-import { OBJECT_STORE_KEY } from "../../../lab/standIns/objectStore";
+import { checkout } from "../../../dev/lab/paths";
+import { OBJECT_STORE_KEY } from "../../../dev/lab/standIns/objectStore";
 import { blocks, section } from "../../documents";
 import { asScreen, expectScreen } from "../../screens";
 import { soakTest } from "../../selection";
@@ -128,7 +128,7 @@ test("one up leads to apps that answer, and that write to their claims", async (
   const { code, seen } = await watched("up", "--yes", "--skip-preview");
   if (code !== 0) throw new Error(seen.match(/.*error:.*\n.*/g)?.join("\n") ?? seen);
   // Proves that the processes were sampled.
-  expect(seen).toContain("provider/main.js");
+  expect(seen).toContain("src/provider/main.js");
   expect(leaks(seen, site.secrets)).toEqual([]);
   // A join token is gzip in base64.
   expect(seen.match(/H4sI[\w+/]{200}/)).toBeNull();

@@ -1,12 +1,12 @@
 /** `npm run lab` as a newcomer runs it, with and without containers, and then `down`. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { HOSTS, namespaceOf } from "../../../lab/machines/network";
-import { isRunning, startTimeOf } from "../../../lab/machines/state";
-import { labName, stateDirectory } from "../../../lab/paths";
-import { hasRealPods, useRealPods } from "../../../lab/pods/choice";
-import { ensurePodPrograms } from "../../../lab/pods/programs";
-import { unlessThrown } from "../../../contract/errors";
+import { HOSTS, namespaceOf } from "../../../dev/lab/machines/network";
+import { isRunning, startTimeOf } from "../../../dev/lab/machines/state";
+import { labName, stateDirectory } from "../../../dev/lab/paths";
+import { hasRealPods, useRealPods } from "../../../dev/lab/pods/choice";
+import { ensurePodPrograms } from "../../../dev/lab/pods/programs";
+import { unlessThrown } from "../../../src/contract/errors";
 import { soakDescribe } from "../../selection";
 import { kubectl } from "../cluster";
 import { awaitBuilt, execute, lab, ok, on } from "../lab";

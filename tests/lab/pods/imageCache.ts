@@ -2,11 +2,11 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { HOSTS } from "../../../lab/machines/network";
-import { directoryOf, labSource } from "../../../lab/paths";
-import { distributionProgram } from "../../../lab/pods/distribution";
-import { blobHash, makeLabImage } from "../../../lab/pods/imageArchive";
-import { LAB_REGISTRY } from "../../../lab/pods/programs";
+import { HOSTS } from "../../../dev/lab/machines/network";
+import { directoryOf, labSource } from "../../../dev/lab/paths";
+import { distributionProgram } from "../../../dev/lab/pods/distribution";
+import { blobHash, makeLabImage } from "../../../dev/lab/pods/imageArchive";
+import { LAB_REGISTRY } from "../../../dev/lab/pods/programs";
 import { evaluate } from "../../nix/nix";
 import { OPERATOR } from "../guides/templateCharts";
 import { terminate } from "../kill";

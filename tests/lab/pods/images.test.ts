@@ -2,14 +2,15 @@
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { checkout } from "../../../lab/paths";
-import { useRealPods } from "../../../lab/pods/choice";
-import { distributionProgram } from "../../../lab/pods/distribution";
-import { dockerLayout, makeLabImage, ociLayout, packTar } from "../../../lab/pods/imageArchive";
-import type { TarFiles } from "../../../lab/pods/imageArchive";
-import { LAB_REGISTRY, ensurePodPrograms } from "../../../lab/pods/programs";
-import { CopiesProject } from "../../../lab/stack/copies";
-import { WITHOUT_PASSPHRASE } from "../../../lab/standIns/keyService";
+import { listNixFolders } from "../../../src/base/packageFiles";
+import { checkout } from "../../../dev/lab/paths";
+import { useRealPods } from "../../../dev/lab/pods/choice";
+import { distributionProgram } from "../../../dev/lab/pods/distribution";
+import { dockerLayout, makeLabImage, ociLayout, packTar } from "../../../dev/lab/pods/imageArchive";
+import type { TarFiles } from "../../../dev/lab/pods/imageArchive";
+import { LAB_REGISTRY, ensurePodPrograms } from "../../../dev/lab/pods/programs";
+import { CopiesProject } from "../../../dev/lab/stack/copies";
+import { WITHOUT_PASSPHRASE } from "../../../dev/lab/standIns/keyService";
 import { soakDescribe } from "../../selection";
 import { terminate } from "../kill";
 import { MAIN, awaitBuilt, execute, failing, lab, ok, on, start, until } from "../lab";
@@ -49,7 +50,7 @@ soakDescribe("the images of a copy", () => {
     await upstream.start();
     await project.make();
     const flake = join(project.directory, "systems");
-    for (const part of ["nixos", "provider/scripts", "tests/nix"]) {
+    for (const part of [...listNixFolders(), "tests/nix"]) {
       cpSync(join(checkout, part), join(flake, "modules", part), { recursive: true });
     }
     cpSync(upstream.certificate, join(flake, "etc/ssl/certs/registry.crt"));

@@ -2,8 +2,8 @@
  * Checks the databases of ledger.yaml and pgbench.yaml. Each app has the scripts `count`, which
  * prints the number of its transfers, and `check PATH`, which prints `intact` or `corrupt: WHY`.
  */
-import { sshConfigFile, sshTarget } from "../../../lab/machines/ssh";
-import { shellQuoted } from "../../../base/shell";
+import { sshConfigFile, sshTarget } from "../../../dev/lab/machines/ssh";
+import { shellQuoted } from "../../../src/base/shell";
 import { kubectl } from "../cluster";
 import { until } from "../lab";
 import { withRestic } from "./bucket";

@@ -3,9 +3,9 @@ import { randomUUID } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
-import { withPrivateDirectory } from "../../../base/privateDirectory";
-import { list } from "../../../contract/plural";
-import { dockerLayout, makeLabImage, packTar } from "../../../lab/pods/imageArchive";
+import { withPrivateDirectory } from "../../../src/base/privateDirectory";
+import { list } from "../../../src/contract/plural";
+import { dockerLayout, makeLabImage, packTar } from "../../../dev/lab/pods/imageArchive";
 import { kubectl } from "../cluster";
 import { ok, on, program, until } from "../lab";
 

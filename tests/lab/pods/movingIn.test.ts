@@ -6,9 +6,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { sshConfigFile } from "../../../lab/machines/ssh";
-import { checkout } from "../../../lab/paths";
-import { labEnvironment } from "../../../lab/stack/environment";
+import { sshConfigFile } from "../../../dev/lab/machines/ssh";
+import { checkout } from "../../../dev/lab/paths";
+import { labEnvironment } from "../../../dev/lab/stack/environment";
 import { blocks, read, section } from "../../documents";
 import { expectScreen } from "../../screens";
 import { kubectl } from "../cluster";

@@ -2,13 +2,13 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { checkout } from "../../../lab/paths";
-import { ensureBackupPrograms } from "../../../lab/pods/backups";
-import { useRealPods } from "../../../lab/pods/choice";
-import { ensurePodPrograms } from "../../../lab/pods/programs";
-import { readLabSite } from "../../../lab/stack/site";
-import { ensureGitOpsRepository } from "../../../lab/standIns/gitops";
-import { BACKUP_KEYS } from "../../../lab/standIns/objectStore";
+import { checkout } from "../../../dev/lab/paths";
+import { ensureBackupPrograms } from "../../../dev/lab/pods/backups";
+import { useRealPods } from "../../../dev/lab/pods/choice";
+import { ensurePodPrograms } from "../../../dev/lab/pods/programs";
+import { readLabSite } from "../../../dev/lab/stack/site";
+import { ensureGitOpsRepository } from "../../../dev/lab/standIns/gitops";
+import { BACKUP_KEYS } from "../../../dev/lab/standIns/objectStore";
 import { useCluster } from "../cluster";
 import { PASSWORD } from "../flux";
 import { GITEA_CHART, LabGitOps, setSecret } from "../gitOpsSite";
@@ -166,7 +166,7 @@ export class PodSite {
     const charts = join(this.gitOps.directory, "charts");
     await execute("helm", "package", GITEA_CHART, "--destination", charts);
     await execute("helm", "repo", "index", charts);
-    const server = join(checkout, "lab", "standIns", "chartRepository.mjs");
+    const server = join(checkout, "dev", "lab", "standIns", "chartRepository.mjs");
     await this.serve(
       `${CHARTS}/index.yaml`,
       "node",

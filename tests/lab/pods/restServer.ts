@@ -6,9 +6,9 @@
 import { mkdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { z } from "zod";
-import { SUITE, extractPackage, writeLaunchers } from "../../../lab/install/debian";
-import { KUBERNETES_IN_GUESTS, kubernetesDirectory } from "../../../lab/kubernetes/ensure";
-import { hashOf, makeOnce } from "../../../support/cache";
+import { SUITE, extractPackage, writeLaunchers } from "../../../dev/lab/install/debian";
+import { KUBERNETES_IN_GUESTS, kubernetesDirectory } from "../../../dev/lab/kubernetes/ensure";
+import { hashOf, makeOnce } from "../../../dev/support/cache";
 import { evaluate } from "../../nix/nix";
 import { on } from "../lab";
 

@@ -4,8 +4,8 @@
  * missing that the app has acknowledged, unless the plan has said so.
  * The tests build on each other.
  */
-import { pause } from "../../../base/wait";
-import { providePostgres } from "../../../lab/pods/postgres";
+import { pause } from "../../../src/base/wait";
+import { providePostgres } from "../../../dev/lab/pods/postgres";
 import { soakDescribe } from "../../selection";
 import { kubectl } from "../cluster";
 import { startUp } from "../kill";

@@ -2,8 +2,8 @@
  * Each guard of data holds for plain Pulumi as for our commands, and its remedy works. To add a
  * guard, add a row to `GUARDS`. CI has a cheaper test of each.
  */
-import { sha256 } from "../../../base/hash";
-import { formatVmMarks, makeVmIdentity, toVmMark } from "../../../contract/vmMarks";
+import { sha256 } from "../../../src/base/hash";
+import { formatVmMarks, makeVmIdentity, toVmMark } from "../../../src/recovery/contract/vmMarks";
 import { soakTest } from "../../selection";
 import { caFingerprint, clusterSite, kubectl, useCluster } from "../cluster";
 import { MAIN, STACK, STACK_NAME, bootId, consentIn, destroy, expectNoChanges } from "../lab";

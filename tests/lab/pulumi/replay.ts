@@ -5,15 +5,15 @@
  */
 import { mkdirSync } from "node:fs";
 import { z } from "zod";
-import { run } from "../../../support/command";
-import { inOperator } from "../../../lab/machines/network";
-import { machineFiles, writingScript } from "../../../lab/release/machineFiles";
-import { SETTINGS } from "../../../lab/release/project";
-import type { Project } from "../../../lab/release/project";
-import type { Recording } from "../../../lab/release/recording";
-import { BACKUP, KEY } from "../../../lab/release/stored";
-import { CLEAR_HOST } from "../../../lab/stack/reset";
-import { sshCommand, sshConfigFile } from "../../../lab/machines/ssh";
+import { run } from "../../../dev/support/command";
+import { inOperator } from "../../../dev/lab/machines/network";
+import { machineFiles, writingScript } from "../../../dev/lab/release/machineFiles";
+import { SETTINGS } from "../../../dev/lab/release/project";
+import type { Project } from "../../../dev/lab/release/project";
+import type { Recording } from "../../../dev/lab/release/recording";
+import { BACKUP, KEY } from "../../../dev/lab/release/stored";
+import { CLEAR_HOST } from "../../../dev/lab/stack/reset";
+import { sshCommand, sshConfigFile } from "../../../dev/lab/machines/ssh";
 import { stateOf } from "../../releases";
 import { answers, on } from "../lab";
 

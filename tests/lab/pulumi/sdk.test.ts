@@ -7,7 +7,7 @@ import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 import { soakTest } from "../../selection";
 import { execute, lab, ok } from "../lab";
 
@@ -37,9 +37,9 @@ soakTest(
   async () => {
     await ok(lab(["sdk", directory, MODULE], await schema()));
     const go = join(directory, "go");
-    const own = readFileSync(join(checkout, "lab", "sdk", "go.mod"), "utf8");
+    const own = readFileSync(join(checkout, "dev", "lab", "sdk", "go.mod"), "utf8");
     writeFileSync(join(go, "go.mod"), own.replace(/^module .*$/m, `module ${MODULE}`));
-    copyFileSync(join(checkout, "lab", "sdk", "go.sum"), join(go, "go.sum"));
+    copyFileSync(join(checkout, "dev", "lab", "sdk", "go.sum"), join(go, "go.sum"));
     writeFileSync(join(go, "program_test.go"), USES_IT);
     const env = { ...process.env, CGO_ENABLED: "0" };
     execFileSync("go", ["vet", "-mod=mod", "./..."], { cwd: go, env });

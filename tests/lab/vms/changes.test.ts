@@ -6,10 +6,10 @@
 import { readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { vmEffect, changeKind } from "../../../contract/changes/kinds";
-import type { VmEffect, VmState } from "../../../contract/changes/effects";
-import { CHANGE_KIND_BY_SITE_KEY } from "../../../contract/changes/siteKeys";
-import { checkout } from "../../../lab/paths";
+import { vmEffect, changeKind } from "../../../src/contract/changes/kinds";
+import type { VmEffect, VmState } from "../../../src/contract/changes/effects";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../src/contract/changes/siteKeys";
+import { checkout } from "../../../dev/lab/paths";
 import { SELECTION, soakDescribe, soakTest } from "../../selection";
 import { journalEnd, mutations } from "../journal";
 import {

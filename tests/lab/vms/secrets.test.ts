@@ -59,7 +59,7 @@ test("a config secret and a guest's key are used for a change, and leak nowhere"
   const text = `${await on("kw2", `cat ${GUEST_KEY}`)}\n`;
   const ofGuest = [text.split("\n")[4] ?? "", Buffer.from(text).toString("base64")];
   // Proves that the samples and the log of the engine were collected.
-  expect(run.seen).toContain("provider/main.js");
+  expect(run.seen).toContain("src/provider/main.js");
   expect(run.seen).toMatch(/"msg":"Provider\[/);
   expect(leaks(run.seen, [canary, ...ofGuest])).toEqual([]);
   expect(await searchOperator([canary, ...ofGuest])).toBe("");

@@ -1,5 +1,5 @@
 /** The mirrors of k0s-node, and the image cache of virtualization. */
-import { IMAGE_CACHE_PORTS } from "../../../operations/setup/init/imageCache";
+import { IMAGE_CACHE_PORTS } from "../../../src/temporaryClusters/commands/init/imageCache";
 import { read } from "../../documents";
 import { complaint, edited, evaluate } from "../nix";
 

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
-import { VM_STOP_SECONDS } from "../../../clients/host/operation";
+import { checkout } from "../../../dev/lab/paths";
+import { VM_STOP_SECONDS } from "../../../src/clients/host/operation";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 
@@ -52,7 +52,7 @@ describe("a shutdown", () => {
     expect(delay + 2 * unitSeconds).toBeLessThan(Math.min(host, releasedHostSeconds));
 
     expect(VM_STOP_SECONDS).toBeGreaterThan(host);
-    const slots = readFileSync(join(checkout, "provider/scripts/machines/slots.sh"), "utf8");
+    const slots = readFileSync(join(checkout, "src/provider/scripts/machines/slots.sh"), "utf8");
     expect(slots).toContain(`\nSTOP_SECONDS=${VM_STOP_SECONDS}\n`);
     // It limits the stop of each VM before a reboot of the hypervisor.
     const [hypervisor] = siteWith({ "hypervisors.hv1.system": {} }).model.hypervisors;

@@ -1,5 +1,5 @@
 /** What microvm-networks refuses and sets. tests/lab/networks runs what it generates. */
-import { renderSiteJson } from "../../../site/siteJson";
+import { renderSiteJson } from "../../../src/site/siteJson";
 import { siteWith } from "../../unit/site/network/site";
 import { evaluate } from "../nix";
 

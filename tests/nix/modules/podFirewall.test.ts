@@ -1,7 +1,7 @@
 /** Which networks a worker closes to the LAN. tests/vms runs the program in a kernel. */
 import { join } from "node:path";
-import { checkout } from "../../../lab/paths";
-import { run } from "../../../support/command";
+import { checkout } from "../../../dev/lab/paths";
+import { run } from "../../../dev/support/command";
 import { evaluate } from "../nix";
 
 const servicesOf = (role: string, attribute = ""): unknown =>

@@ -1,4 +1,4 @@
-import { assembleScript } from "../../../clients/ssh/script";
+import { assembleScript } from "../../../src/clients/ssh/script";
 import { evaluate } from "../nix";
 
 /** The text without comments and blank lines. */

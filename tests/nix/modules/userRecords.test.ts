@@ -9,7 +9,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 import { evaluate } from "../nix";
 
 const snippets = z.record(z.string(), z.object({ deps: z.array(z.string()), text: z.string() }));

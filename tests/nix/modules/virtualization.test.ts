@@ -1,7 +1,7 @@
 /** The module virtualization: the units and programs of a hypervisor. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 import { evaluate } from "../nix";
 import { storePathOf } from "./storePath";
 
@@ -112,7 +112,7 @@ describe("virtualization", () => {
     const condition = "!/var/lib/pulumi-microvm/held/%i";
     expect(unit).toEqual({ ConditionDirectoryNotEmpty: condition });
     const lab = readFileSync(
-      join(checkout, "lab/host/files/etc/systemd/system/microvm@.service"),
+      join(checkout, "dev/lab/host/files/etc/systemd/system/microvm@.service"),
       "utf8",
     );
     const head = lab.slice(lab.indexOf("[Unit]"), lab.indexOf("[Service]"));

@@ -1,19 +1,19 @@
 /** `destroy` and `purge` with the real scripts. The stack of site.ts takes the place of Pulumi. */
 import * as fs from "node:fs";
-import { parseProviderConfig } from "../../../base/parseConfig";
-import { urnPrefixForStack } from "../../../base/urn";
-import { destroyCommand } from "../../../operations/erase/destroy";
-import { purgeCommand } from "../../../operations/erase/purge";
-import { exitCodeForError, errorText } from "../../../operations/terminal/errors";
-import { runPulumiDestroy } from "../../../operations/plan/progress/destroy";
-import { confirmByTypingName } from "../../../operations/terminal/question";
-import { readRecordedState, withStackHosts } from "../../../operations/stack/state";
-import type { StackState } from "../../../operations/stack/state";
-import type { Terminal } from "../../../operations/terminal/terminal";
-import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
-import { StackHosts } from "../../../operations/stack/stackHosts";
-import { observeStack } from "../../../operations/status/observe";
-import { statusOf } from "../../unit/operations/status/statusOf";
+import { parseProviderConfig } from "../../../src/base/parseConfig";
+import { urnPrefixForStack } from "../../../src/base/urn";
+import { destroyCommand } from "../../../src/commands/erase/destroy";
+import { purgeCommand } from "../../../src/commands/erase/purge";
+import { exitCodeForError, errorText } from "../../../src/commands/terminal/errors";
+import { runPulumiDestroy } from "../../../src/commands/plan/progress/destroy";
+import { confirmByTypingName } from "../../../src/commands/terminal/question";
+import { readRecordedState, withStackHosts } from "../../../src/commands/stack/state";
+import type { StackState } from "../../../src/commands/stack/state";
+import type { Terminal } from "../../../src/commands/terminal/terminal";
+import { NOTHING_CONFIRMED } from "../../../src/contract/confirmation";
+import { StackHosts } from "../../../src/commands/stack/stackHosts";
+import { observeStack } from "../../../src/commands/status/observe";
+import { statusOf } from "../../unit/commands/status/statusOf";
 import { GUARD, THOROUGH, soakTest } from "../../selection";
 import { box, endpointOf, expectData, host, key, newStack, operator } from "./site";
 import { IMAGE, STOPPED, programOf, stack, useStack, withVar } from "./site";
@@ -25,22 +25,22 @@ const mockSite: { hypervisors: object[]; vms: object[]; cluster: object; onDestr
   cluster: { name: "home" },
 };
 const mockRequireSameState = jest.fn();
-jest.mock("../../../operations/plan/progress/destroy", () => ({ runPulumiDestroy: jest.fn() }));
-jest.mock("../../../operations/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
-jest.mock("../../../operations/stack/state", () => ({
+jest.mock("../../../src/commands/plan/progress/destroy", () => ({ runPulumiDestroy: jest.fn() }));
+jest.mock("../../../src/commands/terminal/question", () => ({ confirmByTypingName: jest.fn() }));
+jest.mock("../../../src/commands/stack/state", () => ({
   withStackHosts: jest.fn(),
   readRecordedState: jest.fn(),
 }));
-jest.mock("../../../operations/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
-jest.mock("../../../operations/pulumi/stackLock", () => ({ refuseLockedStack: jest.fn() }));
-jest.mock("../../../operations/stack/site", () => ({ readSiteQuietly: () => mockSite }));
-jest.mock("../../../operations/pulumi/stacks", () => ({
-  ...jest.requireActual<object>("../../../operations/pulumi/stacks"),
+jest.mock("../../../src/commands/stack/behind", () => ({ refuseOutdatedCheckout: jest.fn() }));
+jest.mock("../../../src/commands/pulumi/stackLock", () => ({ refuseLockedStack: jest.fn() }));
+jest.mock("../../../src/commands/stack/site", () => ({ readSiteQuietly: () => mockSite }));
+jest.mock("../../../src/commands/pulumi/stacks", () => ({
+  ...jest.requireActual<object>("../../../src/commands/pulumi/stacks"),
   watchState: () => mockRequireSameState,
 }));
 
 const realQuestion = jest.requireActual<{ confirmByTypingName: typeof confirmByTypingName }>(
-  "../../../operations/terminal/question",
+  "../../../src/commands/terminal/question",
 );
 
 useStack();

@@ -1,6 +1,6 @@
 /** The remedies for hypervisors. */
 import * as fs from "node:fs";
-import type { WireMap } from "../../../base/wire";
+import type { WireMap } from "../../../src/base/wire";
 import { followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { storePath } from "../operations";

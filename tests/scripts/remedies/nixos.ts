@@ -1,8 +1,8 @@
 /** The host of site.ts with systems. It has booted `first`, and has `next` and `kernel` too. */
 import * as fs from "node:fs";
 import { delimiter } from "node:path";
-import { outputOf } from "../../../base/process";
-import type { WireMap } from "../../../base/wire";
+import { outputOf } from "../../../src/base/process";
+import type { WireMap } from "../../../src/base/wire";
 import { storePath } from "../operations";
 import type { Sandbox } from "../sandbox";
 import { box, useStack } from "./site";

@@ -3,10 +3,10 @@
  * begins with the running VM kc1 and its volume `var`.
  */
 import * as fs from "node:fs";
-import { HOST_CHECK_NAMES } from "../../../contract/names";
-import { errorText } from "../../../base/errors";
-import { SecretValue } from "../../../base/wire";
-import type { WireMap } from "../../../base/wire";
+import { HOST_CHECK_NAMES } from "../../../src/contract/names";
+import { errorText } from "../../../src/base/errors";
+import { SecretValue } from "../../../src/base/wire";
+import type { WireMap } from "../../../src/base/wire";
 import { MACHINE_ID, keyPair } from "../../grpc/scriptedHost";
 import type { Operator } from "../../remedies/follow";
 import { storePath } from "../operations";

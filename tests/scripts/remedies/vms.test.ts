@@ -1,6 +1,6 @@
 /** The remedies for VMs. */
 import * as fs from "node:fs";
-import type { WireMap } from "../../../base/wire";
+import type { WireMap } from "../../../src/base/wire";
 import { keyPair, startScriptedHost } from "../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 import { followProcedure, followRemedy } from "../../remedies/follow";

@@ -1,6 +1,6 @@
 /** The remedies for volumes. */
 import * as fs from "node:fs";
-import type { WireMap } from "../../../base/wire";
+import type { WireMap } from "../../../src/base/wire";
 import { followProcedure, followRemedy } from "../../remedies/follow";
 import { soakTest } from "../../selection";
 import { IMAGE, STOPPED, box, expectData, operator, remove, useStack, withVar } from "./site";

@@ -2,30 +2,30 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { addTargetToCommands } from "../../../base/advice";
-import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../base/adviceFile";
-import { formatNoticeLine, silentLog, logWithStackName } from "../../../base/log";
-import { printable, toEngineText } from "../../../base/printable";
-import { withPrivateDirectory } from "../../../base/privateDirectory";
+import { addTargetToCommands } from "../../../src/base/advice";
+import { ADVICE_FILE_ENV, adviseThroughEngine } from "../../../src/base/adviceFile";
+import { formatNoticeLine, silentLog, logWithStackName } from "../../../src/base/log";
+import { printable, toEngineText } from "../../../src/base/printable";
+import { withPrivateDirectory } from "../../../src/base/privateDirectory";
 import {
   followAdviceFile,
   setAdviceTarget,
   withCliTarget,
-} from "../../../operations/terminal/advice";
-import { makeProgram } from "../../../cli/program";
-import { safeLine } from "../../../operations/terminal/escape";
-import { makeStdioTerminal, withCompletedCommands } from "../../../operations/terminal/terminal";
-import { wrapForTerminal } from "../../../operations/terminal/wrap";
-import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../../clients/backups/resticErrors";
-import { fillScriptCommands, toScriptAdvice } from "../../../clients/ssh/scriptAdvice";
+} from "../../../src/commands/terminal/advice";
+import { makeProgram } from "../../../src/cli/program";
+import { safeLine } from "../../../src/commands/terminal/escape";
+import { makeStdioTerminal, withCompletedCommands } from "../../../src/commands/terminal/terminal";
+import { wrapForTerminal } from "../../../src/commands/terminal/wrap";
+import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../../src/backups/clients/resticErrors";
+import { fillScriptCommands, toScriptAdvice } from "../../../src/clients/ssh/scriptAdvice";
 import {
   COMMAND_MARK,
   ownCommand,
   ownProjectCommand,
   pulumiCommand,
   pulumiProjectCommand,
-} from "../../../contract/commands";
-import { encodeInvokeResponse } from "../../../provider/protocol/messages";
+} from "../../../src/contract/commands";
+import { encodeInvokeResponse } from "../../../src/provider/protocol/messages";
 
 const OWN = "npx pulumi-microvm -C '/my site'";
 const PULUMI = "pulumi -C '/my site'";
@@ -131,8 +131,7 @@ test("the remedy of the backups' agent leaves its process without marks, and sta
 });
 
 describe("the source of the product", () => {
-  const FOLDERS =
-    "base cli clients components contract evaluation gitops nixos observation provider site";
+  const FOLDERS = "components nixos src :!src/commands :!src/*/commands/*";
 
   /** The matching lines that are no comments, as `FILE:TEXT`. */
   function linesWith(pattern: string, paths = FOLDERS): string[] {
@@ -144,14 +143,14 @@ describe("the source of the product", () => {
 
   /** Text that has no run, and so no target, or that only tells about a command. */
   const NO_ADVICE = [
-    /^(cli\/help|cli\/commandLine\/\w+|contract\/changes\/\w+|site\/schema)\.ts:/,
+    /^src\/(cli\/help|cli\/commandLine\/\w+|contract\/changes\/\w+|site\/schema)\.ts:/,
     /\/README\.md:/,
     /: *"# /,
     /step\("pulumi stack init"/,
     /pulumi (destroy of|stack history has) /,
   ];
 
-  test("has no unmarked command: write it with contract/commands.ts", () => {
+  test("has no unmarked command: write it with src/contract/commands.ts", () => {
     const { commands } = makeProgram(makeStdioTerminal(), "0", () => undefined);
     const own = [...commands.map((one) => one.name()), "-s", "--stack"].join("|");
     const pulumi =
@@ -169,7 +168,7 @@ describe("the source of the product", () => {
 
   test("has only known placeholders in its scripts", () => {
     const placeholder = " [{][a-z0-9]+-[a-z]";
-    const filled = linesWith(placeholder, "provider/scripts").map((line) =>
+    const filled = linesWith(placeholder, "src/*/scripts/*").map((line) =>
       fillScriptCommands(line.replaceAll("$1", "kw1"), "hv1"),
     );
     expect(filled.filter((line) => new RegExp(placeholder).test(line))).toEqual([]);

@@ -1,6 +1,6 @@
 import * as fc from "fast-check";
-import { diffProperties, isIgnoredPath, joinPropertyPath } from "../../../base/diff";
-import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
+import { diffProperties, isIgnoredPath, joinPropertyPath } from "../../../src/base/diff";
+import { UNKNOWN_VALUE, toPropertyMap } from "../../../src/base/wire";
 
 const json = fc.dictionary(fc.string({ maxLength: 8 }), fc.jsonValue({ maxDepth: 3 }), {
   maxKeys: 5,

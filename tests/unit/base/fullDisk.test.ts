@@ -1,6 +1,6 @@
 /** A full disk of the operator's machine gets a path and a remedy, and no stack trace. */
 import { writeFile } from "node:fs/promises";
-import { explainFullDisk } from "../../../base/fullDisk";
+import { explainFullDisk } from "../../../src/base/fullDisk";
 import { rethrowForPulumi } from "../../../components/inputs";
 import { RunError } from "../../../components/sdk/pulumi";
 

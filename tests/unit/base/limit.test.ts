@@ -1,5 +1,5 @@
-import { TaskLimiter } from "../../../base/limit";
-import { Wait, pause, within } from "../../../base/wait";
+import { TaskLimiter } from "../../../src/base/limit";
+import { Wait, pause, within } from "../../../src/base/wait";
 
 const signal = new AbortController().signal;
 const wait = (milliseconds = 5_000): Wait =>

@@ -1,10 +1,10 @@
 import * as fc from "fast-check";
-import { renameUrn, urnWithoutParents } from "../../../base/urn";
+import { renameUrn, urnWithoutParents } from "../../../src/base/urn";
 import {
   makeOwnershipRecord,
   ownershipRecordPrefix,
   checkOwnership,
-} from "../../../base/ownership";
+} from "../../../src/base/ownership";
 
 const urn = "urn:pulumi:lab::pulumi-microvm::microvm:index:MicroVm::kc1";
 

@@ -1,5 +1,5 @@
 /** Text in the messages of Pulumi's engine. tests/kube/engineText.test.ts has the real engine. */
-import { toEngineText, unescapeEngineText } from "../../../base/printable";
+import { toEngineText, unescapeEngineText } from "../../../src/base/printable";
 import { RunError } from "../../../components/sdk/messages";
 
 test.each(["<{% url 'stop' %}>", "<{%reset%}>", "a <{%", "<{<{%%", "a\n<{%\n%}>", "{{ a }} 5%"])(

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import type os from "node:os";
 import { dirname, join } from "node:path";
-import { listPrivateDirectories, withPrivateDirectory } from "../../../base/privateDirectory";
+import { listPrivateDirectories, withPrivateDirectory } from "../../../src/base/privateDirectory";
 
 // The object of the module itself, so that the product sees the replacement.
 const actual = jest.requireActual<typeof os>("node:os");

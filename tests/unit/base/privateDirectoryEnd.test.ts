@@ -6,11 +6,11 @@ import {
   makePrivateDirectory,
   removePrivateDirectory,
   sweepPrivateDirectories,
-} from "../../../base/privateDirectory";
-import { runProgram } from "../../../base/process";
-import { handleClosedTerminal, runInterruptibly } from "../../../operations/terminal/interrupt";
-import { runEngine } from "../../../operations/pulumi/engine";
-import { checkout } from "../../../lab/paths";
+} from "../../../src/base/privateDirectory";
+import { runProgram } from "../../../src/base/process";
+import { handleClosedTerminal, runInterruptibly } from "../../../src/commands/terminal/interrupt";
+import { runEngine } from "../../../src/commands/pulumi/engine";
+import { checkout } from "../../../dev/lab/paths";
 
 const afterSignal = (signal: string, first = "") =>
   runProgram(process.execPath, [
@@ -21,7 +21,7 @@ const afterSignal = (signal: string, first = "") =>
       process.kill(process.pid, "${signal}");
       return new Promise((done) => setTimeout(done, 60_000));
     });`,
-    join(checkout, "bin", "base", "privateDirectory.js"),
+    join(checkout, "bin", "src", "base", "privateDirectory.js"),
   ]);
 
 test.each(["SIGINT", "SIGTERM", "SIGHUP"])("%s removes it, and ends the process", async (name) => {

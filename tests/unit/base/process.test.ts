@@ -1,4 +1,4 @@
-import { isAbortError, isProgramMissing, outputOf, runProgram } from "../../../base/process";
+import { isAbortError, isProgramMissing, outputOf, runProgram } from "../../../src/base/process";
 
 test("any exit code is a result, with the end of the standard error", async () => {
   const script = "cat; printf abcdef >&2; exit 3";

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { siteFileOf } from "../../../base/project";
+import { siteFileOf } from "../../../src/base/project";
 
 const project = mkdtempSync(join(tmpdir(), "pulumi-microvm-stacks-"));
 afterAll(() => rmSync(project, { recursive: true }));

@@ -1,5 +1,5 @@
 /** Which resources count as those of the user. */
-import { isUserResourceUrn } from "../../../base/urn";
+import { isUserResourceUrn } from "../../../src/base/urn";
 
 const SITE = "pulumi-microvm:components:Site$";
 

@@ -1,7 +1,7 @@
 /** Every wait has an end. */
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import { PollAgain, Wait, poll, retry } from "../../../base/wait";
+import { PollAgain, Wait, poll, retry } from "../../../src/base/wait";
 
 function collectGarbage(): void {
   setFlagsFromString("--expose-gc");

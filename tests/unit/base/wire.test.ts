@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { decodeProtobufStruct, encodeProtobufStruct } from "../../../provider/protocol/struct";
+import { decodeProtobufStruct, encodeProtobufStruct } from "../../../src/provider/protocol/struct";
 import {
   SecretValue,
   UNKNOWN_VALUE,
@@ -7,7 +7,7 @@ import {
   equal,
   copySecrecy,
   revealSecrets,
-} from "../../../base/wire";
+} from "../../../src/base/wire";
 import { valueMap } from "../provider/values";
 
 describe("wire", () => {

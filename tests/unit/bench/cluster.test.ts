@@ -1,11 +1,11 @@
 /** The benchmark of a cluster: its site, the longest path of an `up`, and the figures. */
 import { parse } from "yaml";
-import { clusterFiguresOf, clusterTable } from "../../../bench/cluster/figures";
-import { bootstrapPath } from "../../../bench/bootstrap/path";
-import { pathOf, sum } from "../../../bench/cluster/path";
-import type { MemberTimes } from "../../../bench/cluster/path";
-import { parseOptions } from "../../../bench/options";
-import { clusterSite } from "../../../bench/site";
+import { clusterFiguresOf, clusterTable } from "../../../dev/bench/cluster/figures";
+import { bootstrapPath } from "../../../dev/bench/bootstrap/path";
+import { pathOf, sum } from "../../../dev/bench/cluster/path";
+import type { MemberTimes } from "../../../dev/bench/cluster/path";
+import { parseOptions } from "../../../dev/bench/options";
+import { clusterSite } from "../../../dev/bench/site";
 import { parseSite } from "../../siteFiles";
 
 const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIFVddpft3uvfFTe1YbhbebgnsAlax57h0p0jKK4+1kZ/";

@@ -1,11 +1,11 @@
 /** The site, the options and the ratios of the benchmark `evaluation`. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { evaluationFiguresOf } from "../../../bench/evaluation/figures";
-import { sampleOf, siteText, withKey } from "../../../bench/evaluation/site";
-import { parseOptions } from "../../../bench/options";
-import { checkout } from "../../../lab/paths";
-import { parseSiteWithWarnings } from "../../../site/load";
+import { evaluationFiguresOf } from "../../../dev/bench/evaluation/figures";
+import { sampleOf, siteText, withKey } from "../../../dev/bench/evaluation/site";
+import { parseOptions } from "../../../dev/bench/options";
+import { checkout } from "../../../dev/lab/paths";
+import { parseSiteWithWarnings } from "../../../src/site/load";
 
 const file = join(checkout, "templates", "site", "stacks", "prod.yaml");
 

@@ -7,9 +7,9 @@ import {
   startFiguresOf,
   startTable,
   table,
-} from "../../../bench/figures";
-import { MOST_VMS, MOST_VMS_PER_HOST, parseOptions } from "../../../bench/options";
-import { benchSite } from "../../../bench/site";
+} from "../../../dev/bench/figures";
+import { MOST_VMS, MOST_VMS_PER_HOST, parseOptions } from "../../../dev/bench/options";
+import { benchSite } from "../../../dev/bench/site";
 
 describe("the command line", () => {
   test("has the documented defaults", () => {

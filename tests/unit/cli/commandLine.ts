@@ -1,6 +1,6 @@
 /** Whether the program has the command and the options of a command line. Nothing runs. */
-import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
+import { makeProgram } from "../../../src/cli/program";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
 
 /** Rejects with Commander's error if it does not. `words` come after `pulumi-microvm`. */
 export async function parseCommandLine(words: readonly string[]): Promise<void> {

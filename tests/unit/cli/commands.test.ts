@@ -2,15 +2,15 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CommanderError } from "commander";
-import { statusCommand } from "../../../operations/status/command";
-import { validateCommand } from "../../../operations/setup/validate";
-import { derivePlanSigningKey } from "../../../operations/plan/planKey";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
-import type { Terminal } from "../../../operations/terminal/terminal";
-import { NOTICES_FILE_ENV } from "../../../contract/notices";
-import { StackHosts } from "../../../operations/stack/stackHosts";
+import { statusCommand } from "../../../src/commands/status/command";
+import { validateCommand } from "../../../src/commands/setup/validate";
+import { derivePlanSigningKey } from "../../../src/commands/plan/planKey";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
+import type { Terminal } from "../../../src/commands/terminal/terminal";
+import { NOTICES_FILE_ENV } from "../../../src/contract/notices";
+import { StackHosts } from "../../../src/commands/stack/stackHosts";
 import { documented } from "../../troubleshooting";
-import { END, plain, refresh, said, step, urnOf } from "../operations/plan/eventLog";
+import { END, plain, refresh, said, step, urnOf } from "../commands/plan/eventLog";
 import { KEY, calls, forge, place, pulumiPreviews, run, useStandIns, vm } from "./standIns";
 
 useStandIns();

@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { shellCompletionScript, listShellCompletions } from "../../../cli/completion";
-import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
+import { shellCompletionScript, listShellCompletions } from "../../../src/cli/completion";
+import { makeProgram } from "../../../src/cli/program";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
 import { read } from "../../documents";
 
 const root = mkdtempSync(join(tmpdir(), "pulumi-microvm-completion-"));

@@ -1,11 +1,11 @@
 /** What holds for all commands, and the pattern of the commands for data. */
-import { messageWithRemedy } from "../../../operations/terminal/errors";
-import { fullCommandName, listHelpExamples, listVisibleCommands } from "../../../cli/help";
-import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
-import { withCliTarget } from "../../../operations/terminal/advice";
-import { withoutCommandMarks } from "../../../contract/commands";
-import { commandsPage } from "../../../tools/schema/commandsPage";
+import { messageWithRemedy } from "../../../src/commands/terminal/errors";
+import { fullCommandName, listHelpExamples, listVisibleCommands } from "../../../src/cli/help";
+import { makeProgram } from "../../../src/cli/program";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
+import { withCliTarget } from "../../../src/commands/terminal/advice";
+import { withoutCommandMarks } from "../../../src/contract/commands";
+import { commandsPage } from "../../../dev/tools/schema/commandsPage";
 import { read } from "../../documents";
 import { parseCommandLine } from "./commandLine";
 
@@ -43,10 +43,10 @@ test("docs/commands.md is what `npm run schema` writes", () => {
 test.each([
   "backup check prod.age --identity key",
   "backup restore backups/prod.age --identity keys/mine -y",
-  "restore --identity keys/mine tools/run",
+  "restore --identity keys/mine provider/pulumi-resource-microvm",
   "pvc list shop/data",
   "pvc restore shop/data.age",
-  "pvc restore tools/run",
+  "pvc restore provider/pulumi-resource-microvm",
   "pvc reattach shop/data -y",
 ])("%s is accepted", (line) => expect(parseCommandLine(line.split(" "))).resolves.toBeUndefined());
 

@@ -1,30 +1,30 @@
 /** With `--json`, stdout has one value, also if there are findings. */
 import { writeFileSync } from "node:fs";
-import { verifyBackup } from "../../../operations/backups/cluster/archive";
-import { CliError } from "../../../operations/terminal/errors";
-import { makeProgram } from "../../../cli/program";
-import { listBackups } from "../../../observation/backups";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
-import { askBackupAgent } from "../../../observation/backupAgent";
+import { verifyBackup } from "../../../src/backups/commands/cluster/archive";
+import { CliError } from "../../../src/commands/terminal/errors";
+import { makeProgram } from "../../../src/cli/program";
+import { listBackups } from "../../../src/backups/observation/clusterBackups";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
+import { askBackupAgent } from "../../../src/backups/observation/agent";
 import {
   findLastBackup,
   listBucketBackups,
   readClaimHistory,
   withClaimRestic,
-} from "../../../operations/backups/claims/bucket";
-import { END, refresh, step } from "../operations/plan/eventLog";
+} from "../../../src/backups/commands/pvcs/bucket";
+import { END, refresh, step } from "../commands/plan/eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
 
-jest.mock("../../../observation/backups");
-jest.mock("../../../operations/backups/cluster/archive");
-jest.mock("../../../observation/backupAgent");
-jest.mock("../../../clients/backups/installation", () => ({
-  ...jest.requireActual<object>("../../../clients/backups/installation"),
+jest.mock("../../../src/backups/observation/clusterBackups");
+jest.mock("../../../src/backups/commands/cluster/archive");
+jest.mock("../../../src/backups/observation/agent");
+jest.mock("../../../src/backups/clients/installation", () => ({
+  ...jest.requireActual<object>("../../../src/backups/clients/installation"),
   readBackupSettings: () => Promise.resolve({}),
 }));
-jest.mock("../../../operations/backups/claims/bucket");
-jest.mock("../../../operations/stack/releasedVolumes", () => ({
-  ...jest.requireActual<object>("../../../operations/stack/releasedVolumes"),
+jest.mock("../../../src/backups/commands/pvcs/bucket");
+jest.mock("../../../src/pvcs/commands/releasedVolumes", () => ({
+  ...jest.requireActual<object>("../../../src/pvcs/commands/releasedVolumes"),
   withClusterApi: (_call: unknown, _what: string, use: (api: object) => unknown) => use({}),
 }));
 useStandIns();

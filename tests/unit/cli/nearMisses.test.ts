@@ -1,8 +1,8 @@
 /** What the program answers to a wrong command line. Nothing runs. */
-import { findMeantCommand } from "../../../cli/commandLine/nearMisses";
-import { listAllCommands, listVisibleCommands, fullCommandName } from "../../../cli/help";
-import { makeProgram } from "../../../cli/program";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
+import { findMeantCommand } from "../../../src/cli/commandLine/nearMisses";
+import { listAllCommands, listVisibleCommands, fullCommandName } from "../../../src/cli/help";
+import { makeProgram } from "../../../src/cli/program";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
 import { parseCommandLine } from "./commandLine";
 
 const program = makeProgram(makeStdioTerminal(), "0", () => undefined);

@@ -2,11 +2,11 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { makeProgram } from "../../../cli/program";
-import type { Terminal } from "../../../operations/terminal/terminal";
-import { withoutCommandMarks } from "../../../contract/commands";
-import { FakeForge } from "../operations/forge/fakeForge";
-import { END, logOf, step } from "../operations/plan/eventLog";
+import { makeProgram } from "../../../src/cli/program";
+import type { Terminal } from "../../../src/commands/terminal/terminal";
+import { withoutCommandMarks } from "../../../src/contract/commands";
+import { FakeForge } from "../commands/forge/fakeForge";
+import { END, logOf, step } from "../commands/plan/eventLog";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-cli-"));
 export const place = (name: string): string => join(directory, name);

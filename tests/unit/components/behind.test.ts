@@ -5,11 +5,11 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
-import { errorText } from "../../../base/errors";
-import { findNewerFluxCommit } from "../../../clients/flux/followed";
-import { ROLL_BACK_VARIABLE, findNewerCommit, readCheckoutHead } from "../../../clients/git/behind";
-import { parseKubeObject } from "../../../clients/kube/objectClient";
-import type { ObjectApi } from "../../../clients/kube/objectClient";
+import { errorText } from "../../../src/base/errors";
+import { findNewerFluxCommit } from "../../../src/clients/flux/followed";
+import { ROLL_BACK_VARIABLE, findNewerCommit, readCheckoutHead } from "../../../src/clients/git/behind";
+import { parseKubeObject } from "../../../src/clients/kube/objectClient";
+import type { ObjectApi } from "../../../src/clients/kube/objectClient";
 import { StaleCheckoutGuard } from "../../../components/behind";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
 import { withStackMacs } from "../../../components/macs";
@@ -19,7 +19,7 @@ import {
   CLUSTER_SECRETS,
   SETTINGS_MAP,
   rootKustomization,
-} from "../../../gitops/tree/pulumiObjects";
+} from "../../../src/gitops/tree/pulumiObjects";
 import { KEY } from "../site/cases";
 
 const environment = process.env;

@@ -1,11 +1,11 @@
 /** The cluster of a site: what waits for what, and which outputs the stack gets. */
 import * as pulumi from "@pulumi/pulumi";
 import { clusterJson } from "../../../components/providerInputs";
-import { nodeLabels } from "../../../site/vm/nodeLabels";
+import { nodeLabels } from "../../../src/site/vm/nodeLabels";
 import { siteOutputs } from "../../../components/site";
-import { clusterConfigSchema } from "../../../contract/resources/config";
+import { clusterConfigSchema } from "../../../src/contract/resources/config";
 import { parseSite } from "../../siteFiles";
-import type { SiteModel } from "../../../site/model";
+import type { SiteModel } from "../../../src/site/model";
 import { propertiesOf, registerSite, until } from "./registrations";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";

@@ -4,12 +4,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import { hasUnconfirmedLoss, writeLossConfirmation } from "../../../operations/pulumi/confirmation";
-import { confirmationOfPlan } from "../../../operations/plan/confirmation";
+import { hasUnconfirmedLoss, writeLossConfirmation } from "../../../src/commands/pulumi/confirmation";
+import { confirmationOfPlan } from "../../../src/commands/plan/confirmation";
 import { enforceFluxPlan, bindToPlan } from "../../../components/confirmed";
 import type { PlanInputs } from "../../../components/confirmed";
-import { CONFIRMATION_FILE_ENV } from "../../../contract/confirmation";
-import { NOTICES_FILE_ENV } from "../../../contract/notices";
+import { CONFIRMATION_FILE_ENV } from "../../../src/contract/confirmation";
+import { NOTICES_FILE_ENV } from "../../../src/contract/notices";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-confirmed-"));
 const notices = join(directory, "notices");

@@ -2,15 +2,15 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { findMachineByName } from "../../../operations/stack/machines";
-import { makeStdioTerminal } from "../../../operations/terminal/terminal";
+import { findMachineByName } from "../../../src/commands/stack/machines";
+import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
 import { readGuestKeySecrets } from "../../../components/guestKeys";
 import { withStackMacs } from "../../../components/macs";
 import { loadSite } from "../../../components/project/project";
-import { GuestHostKey } from "../../../contract/guestKey";
+import { GuestHostKey } from "../../../src/contract/guestKey";
 import { place, run, useStandIns } from "../cli/standIns";
-import { devSite } from "../site/copies/site";
-import type { Edits } from "../site/copies/site";
+import { devSite } from "../temporaryClusters/site/site";
+import type { Edits } from "../temporaryClusters/site/site";
 
 useStandIns();
 

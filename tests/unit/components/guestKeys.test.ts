@@ -2,7 +2,7 @@
 import * as pulumi from "@pulumi/pulumi";
 import { readGuestKeySecrets, warnOfStrayGuestKeys } from "../../../components/guestKeys";
 import { log } from "../../../components/sdk/pulumi";
-import { GuestHostKey } from "../../../contract/guestKey";
+import { GuestHostKey } from "../../../src/contract/guestKey";
 import { parseSite } from "../../siteFiles";
 import { SITE } from "../site/cases";
 

@@ -5,10 +5,10 @@ import { NixClosure } from "../../../components/resources";
 import { CustomResourceBase } from "../../../components/sdk/managed";
 import { knownOutput } from "../../../components/sdk/registration";
 import { claimSiteNames, requireValidSiteArgs } from "../../../components/siteChecks";
-import type { SiteModel } from "../../../site/model";
-import { libraryPage } from "../../../tools/schema/libraryPage";
-import { schemaResources } from "../../../tools/schema/packageSchema";
-import { resourceProperties } from "../../../tools/schema/resourceProperties";
+import type { SiteModel } from "../../../src/site/model";
+import { libraryPage } from "../../../dev/tools/schema/libraryPage";
+import { schemaResources } from "../../../dev/tools/schema/packageSchema";
+import { resourceProperties } from "../../../dev/tools/schema/resourceProperties";
 import { read } from "../../documents";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite } from "./registrations";
@@ -160,6 +160,6 @@ test("each input and output has a description", () => {
 });
 
 test("the generated files are current: npm run schema", () => {
-  expect(read("contract/resources/generated.ts")).toBe(resourceProperties());
+  expect(read("src/contract/resources/generated.ts")).toBe(resourceProperties());
   expect(read("docs/library.md")).toBe(libraryPage());
 });

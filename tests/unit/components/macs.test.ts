@@ -6,7 +6,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { withStackMacs } from "../../../components/macs";
 import { readSiteInProgram } from "../../../components/project/project";
-import type { SiteModel } from "../../../site/model";
+import type { SiteModel } from "../../../src/site/model";
 import { KEY } from "../site/cases";
 
 const [A, B] = ["02:00:00:00:00:0a", "02:00:00:00:00:0b"];

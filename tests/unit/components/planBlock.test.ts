@@ -1,11 +1,11 @@
 /** The plan of a plain `pulumi preview`, from the notices that the provider has kept. */
 import { z } from "zod";
-import { silentLog } from "../../../base/log";
+import { silentLog } from "../../../src/base/log";
 import { buildPlanBlock } from "../../../components/planBlock";
-import type { FluxPlan } from "../../../contract/fluxPlan";
-import type { ClusterAction, ProviderNotice } from "../../../contract/notices";
-import { providerPlanSchema } from "../../../contract/readPlan";
-import { PlanKeeper } from "../../../provider/protocol/planKeeper";
+import type { FluxPlan } from "../../../src/contract/fluxPlan";
+import type { ClusterAction, ProviderNotice } from "../../../src/contract/notices";
+import { providerPlanSchema } from "../../../src/contract/readPlan";
+import { PlanKeeper } from "../../../src/provider/protocol/planKeeper";
 
 const urnOf = (resource: string): string =>
   `urn:pulumi:lab::p::pulumi-microvm:components:Site$microvm:index:${resource.replace(" ", "::")}`;

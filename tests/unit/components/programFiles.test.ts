@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { binModulePath } from "../../../base/programs";
+import { binModulePath } from "../../../src/base/packageFiles";
 
 const project = realpathSync(mkdtempSync(join(tmpdir(), "pulumi-microvm-program ")));
 afterAll(() => rmSync(project, { recursive: true }));

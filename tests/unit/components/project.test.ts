@@ -5,15 +5,15 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import * as settings from "@pulumi/pulumi/runtime/settings";
-import { evaluateSite } from "../../../evaluation/evaluate";
+import { evaluateSite } from "../../../src/evaluation/evaluate";
 import { siteArgs } from "../../../components/program";
 import { loadSite, projectDirectory } from "../../../components/project/project";
-import { NOTICES_FILE_ENV } from "../../../contract/notices";
-import { confirmationOfPlan } from "../../../operations/plan/confirmation";
-import { writeLossConfirmation } from "../../../operations/pulumi/confirmation";
+import { NOTICES_FILE_ENV } from "../../../src/contract/notices";
+import { confirmationOfPlan } from "../../../src/commands/plan/confirmation";
+import { writeLossConfirmation } from "../../../src/commands/pulumi/confirmation";
 import { documented } from "../../troubleshooting";
 
-jest.mock("../../../evaluation/evaluate");
+jest.mock("../../../src/evaluation/evaluate");
 
 const SITE = "flake: ..\nhypervisors: {}\nvms: {}\n";
 const MOCKS = { newResource: () => ({ id: "x", state: {} }), call: () => ({}) };

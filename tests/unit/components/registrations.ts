@@ -6,9 +6,9 @@ import { z } from "zod";
 import "../../../components/sdk/promiseTraces";
 import { withOnlyOwnOutputs } from "../../../components/sdk/managed";
 import { Site } from "../../../components/site";
-import type { FlakeOutput } from "../../../evaluation/evaluate";
+import type { FlakeOutput } from "../../../src/evaluation/evaluate";
 import type { SiteGitOps } from "../../../components/gitops/gitOps";
-import type { SiteModel } from "../../../site/model";
+import type { SiteModel } from "../../../src/site/model";
 
 /** The test's response to a registration: an answer at once, or later. */
 export type Answer = (type: string, name: string) => void | Promise<void>;

@@ -1,6 +1,6 @@
 /** Compares the resource classes of the program with the schema of the provider. */
 import { z } from "zod";
-import { pulumiPackageSchema } from "../../../provider/protocol/schema";
+import { pulumiPackageSchema } from "../../../src/provider/protocol/schema";
 import { parseSite } from "../../siteFiles";
 import { registerAll } from "./registrations";
 

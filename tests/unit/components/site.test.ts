@@ -1,10 +1,10 @@
 /** A site registers its VMs after the engine has reported the result of all closures. */
 import * as pulumi from "@pulumi/pulumi";
 import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
-import { sha256 } from "../../../base/hash";
+import { sha256 } from "../../../src/base/hash";
 import { awaitRegistrations } from "../../../components/sdk/registration";
-import { runSettingsVariable } from "../../../contract/runSettings";
-import { siteFilesForNix } from "../../../site/siteJson";
+import { runSettingsVariable } from "../../../src/contract/runSettings";
+import { siteFilesForNix } from "../../../src/site/siteJson";
 import { plainLabModel } from "../../siteFiles";
 import { propertiesOf, registerAll, registerSite, until } from "./registrations";
 import type { Answer } from "./registrations";

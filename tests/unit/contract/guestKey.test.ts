@@ -4,8 +4,8 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
-import { ageKeyOf, isAgePublicKey } from "../../../contract/age";
-import { GuestHostKey } from "../../../contract/guestKey";
+import { ageKeyOf, isAgePublicKey } from "../../../src/contract/age";
+import { GuestHostKey } from "../../../src/contract/guestKey";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-key-"));
 afterAll(() => rmSync(directory, { recursive: true }));

@@ -4,7 +4,7 @@ import {
   readNixLimits,
   batchSystems,
   pickNixBatchToStop,
-} from "../../../evaluation/batches";
+} from "../../../src/evaluation/batches";
 
 test.each([
   [30, 3072, 16, [30]],

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { awaitBothJoiningErrors } from "../../../components/program";
 import { evaluateForPulumi } from "../../../components/inputs";
-import type { RunShell } from "../../../evaluation/nix";
+import type { RunShell } from "../../../src/evaluation/nix";
 import * as pulumi from "../../../components/sdk/pulumi";
 import { plainLabModel } from "../../siteFiles";
 

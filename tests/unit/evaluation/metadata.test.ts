@@ -1,5 +1,5 @@
 /** Which outputs of `nix flake metadata --json` identify the inputs of a flake. */
-import { lockedFlakeInputs } from "../../../evaluation/metadata";
+import { lockedFlakeInputs } from "../../../src/evaluation/metadata";
 
 function inputs(nixpkgs: object, path = "/srv/.site") {
   const nodes = {

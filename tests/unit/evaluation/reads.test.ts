@@ -1,5 +1,5 @@
 /** Which reads in Nix's messages count for which system. */
-import { NixReadCollector } from "../../../evaluation/reads";
+import { NixReadCollector } from "../../../src/evaluation/reads";
 
 const PROBE = "copied source '«repository»/nix/flake.nix' -> '/nix/store/a-flake.nix'";
 const DERIVATION = "instantiated 'etc' -> '/nix/store/a-etc.drv'";

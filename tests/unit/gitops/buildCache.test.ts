@@ -2,9 +2,9 @@
 import { readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { basename, join } from "node:path";
-import { withTree } from "../../../gitops/tree/tree";
-import type { FluxTreeOptions } from "../../../gitops/tree/tree";
-import type { FluxTree } from "../../../gitops/tree/walk";
+import { withTree } from "../../../src/gitops/tree/tree";
+import type { FluxTreeOptions } from "../../../src/gitops/tree/tree";
+import type { FluxTree } from "../../../src/gitops/tree/walk";
 import { testIf } from "../../machine";
 import { configMap, kustomization, mapsIn, objectOf, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";

@@ -1,5 +1,5 @@
 /** tests/kube/trees.test.ts has the same cases with `validate` and the real kustomize. */
-import { loadSiteWithWarnings } from "../../../site/load";
+import { loadSiteWithWarnings } from "../../../src/site/load";
 import { CASES, copyCase } from "../../fixtures/gitops-cases/cases";
 import { saidAbout } from "./layouts";
 import { removeTrees, treeOf } from "./simpleTree";

@@ -1,10 +1,10 @@
 /** The template's Ceph on VMs where it cannot work, and the remedies. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { loadGitOps } from "../../../gitops/readGitOps";
-import { mapDisksByNode } from "../../../gitops/releases/cephDisks";
-import type { DiskOwner } from "../../../gitops/releases/cephDisks";
-import { checkout } from "../../../lab/paths";
+import { loadGitOps } from "../../../src/gitops/readGitOps";
+import { mapDisksByNode } from "../../../src/gitops/releases/cephDisks";
+import type { DiskOwner } from "../../../src/gitops/releases/cephDisks";
+import { checkout } from "../../../dev/lab/paths";
 import { STORAGE_WORKER } from "./releaseTree";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 

@@ -1,5 +1,5 @@
 /** Objects and releases that both the GitOps tree and Pulumi would make. */
-import type { AddOnName } from "../../../contract/gitops";
+import type { AddOnName } from "../../../src/contract/gitops";
 import { RELEASE, REPOSITORY, reading } from "./releaseTree";
 import type { Files, Wanted } from "./releaseTree";
 import { removeTrees, siteTree } from "./simpleTree";
@@ -128,7 +128,7 @@ describe("a release that the site states, and the tree too", () => {
 });
 
 test.each([
-  ["lab", "gitops/clusters/lab"],
+  ["dev/lab", "gitops/clusters/lab"],
   ["templates/site", "gitops/clusters/prod"],
 ])("the tree of %s has nothing that Pulumi makes", async (root, path) => {
   const directory = siteTree(root);

@@ -1,10 +1,10 @@
 /** What Flux could not decrypt. tests/kube/health.test.ts has files of the real sops. */
-import { ageKeyOf } from "../../../contract/age";
-import { checkFluxCanDecrypt } from "../../../gitops/decryption";
-import type { JsonMap } from "../../../gitops/tree/json";
-import { kubeKey } from "../../../gitops/tree/objects";
-import { rootKustomization } from "../../../gitops/tree/pulumiObjects";
-import { readSopsEncryption } from "../../../gitops/tree/sops";
+import { ageKeyOf } from "../../../src/contract/age";
+import { checkFluxCanDecrypt } from "../../../src/gitops/decryption";
+import type { JsonMap } from "../../../src/gitops/tree/json";
+import { kubeKey } from "../../../src/gitops/tree/objects";
+import { rootKustomization } from "../../../src/gitops/tree/pulumiObjects";
+import { readSopsEncryption } from "../../../src/gitops/tree/sops";
 
 /** 32 times the byte 0x42. */
 const KEY = "AGE-SECRET-KEY-1GFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPYYSJZGFPQ4EGAEX";

@@ -1,5 +1,5 @@
 /** Values that describe other machines or another network than those of the site. */
-import { loadSiteWithWarnings } from "../../../site/load";
+import { loadSiteWithWarnings } from "../../../src/site/load";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, siteTree, treeOf } from "./simpleTree";
 
@@ -86,7 +86,7 @@ test("a value from a Secret is located, and not shown", async () => {
 });
 
 test.each([
-  ["lab", "gitops/clusters/lab"],
+  ["dev/lab", "gitops/clusters/lab"],
   ["templates/site", "gitops/clusters/prod"],
 ])("the tree of %s fits", async (root, path) => {
   const more = { site, tree: { directory: siteTree(root), path }, settings: { CLUSTER_NAME: "a" } };

@@ -1,5 +1,5 @@
 /** Which of Flux's own objects the root Kustomization does not apply. */
-import { fluxObjectsNotApplied } from "../../../gitops/readGitOps";
+import { fluxObjectsNotApplied } from "../../../src/gitops/readGitOps";
 import { FILES, reading } from "./releaseTree";
 import type { Files } from "./releaseTree";
 import { removeTrees } from "./simpleTree";

@@ -5,8 +5,8 @@ import {
   parseGoYaml,
   parseGoYamlDocuments,
   printGoYaml,
-} from "../../../gitops/tree/goYaml";
-import { goScalar } from "../../../site/parse/goScalars";
+} from "../../../src/gitops/tree/goYaml";
+import { goScalar } from "../../../src/site/parse/goScalars";
 
 test.each([
   ["yes", true],

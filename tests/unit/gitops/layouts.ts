@@ -1,10 +1,10 @@
 /** Pieces of trees, and what is read from them. */
-import { loadGitOps } from "../../../gitops/readGitOps";
-import type { GitOpsSecrets, GitOpsInput } from "../../../gitops/readGitOps";
-import type { TreePrograms } from "../../../gitops/tree/commands";
-import { withTree } from "../../../gitops/tree/tree";
-import type { FluxTreeOptions } from "../../../gitops/tree/tree";
-import type { FluxTree } from "../../../gitops/tree/walk";
+import { loadGitOps } from "../../../src/gitops/readGitOps";
+import type { GitOpsSecrets, GitOpsInput } from "../../../src/gitops/readGitOps";
+import type { TreePrograms } from "../../../src/gitops/tree/commands";
+import { withTree } from "../../../src/gitops/tree/tree";
+import type { FluxTreeOptions } from "../../../src/gitops/tree/tree";
+import type { FluxTree } from "../../../src/gitops/tree/walk";
 import { simplePrograms } from "./simpleTree";
 
 const GROUPS: Readonly<Record<string, string>> = {

@@ -2,9 +2,9 @@
 import { truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { digestOfBuild } from "../../../components/gitops/checks";
-import { parseGoYaml } from "../../../gitops/tree/goYaml";
-import { TREE_LIMITS } from "../../../gitops/tree/limits";
-import { loadSiteWithWarnings } from "../../../site/load";
+import { parseGoYaml } from "../../../src/gitops/tree/goYaml";
+import { TREE_LIMITS } from "../../../src/gitops/tree/limits";
+import { loadSiteWithWarnings } from "../../../src/site/load";
 import { copyCase } from "../../fixtures/gitops-cases/cases";
 import { configMap, kustomization, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";

@@ -1,5 +1,5 @@
 /** Mistakes in a manifest get their file, their line and a remedy. */
-import { findNoBreakSpace } from "../../../gitops/tree/manifestFaults";
+import { findNoBreakSpace } from "../../../src/gitops/tree/manifestFaults";
 import { kustomization, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 

@@ -1,17 +1,17 @@
 /** Values of charts that do not fit this platform: k0s, and disks that are volumes of the site. */
-import type { SeedChart } from "../../../contract/gitops";
-import { DOCS } from "../../../contract/manual";
-import { mapDisksByNode, expectedOsdCount } from "../../../gitops/releases/cephDisks";
-import type { Disks } from "../../../gitops/releases/cephDisks";
+import type { SeedChart } from "../../../src/contract/gitops";
+import { DOCS } from "../../../src/contract/manual";
+import { mapDisksByNode, expectedOsdCount } from "../../../src/gitops/releases/cephDisks";
+import type { Disks } from "../../../src/gitops/releases/cephDisks";
 import {
   k0sFaults,
   rookValuesForK0s,
   ciliumRolloutFaults,
-} from "../../../gitops/releases/k0sValues";
-import { KUBELET_DIRECTORY } from "../../../gitops/releases/foreignValues";
-import { readSeedReleases } from "../../../gitops/seeds";
-import type { JsonMap } from "../../../gitops/tree/json";
-import type { TreeObject } from "../../../gitops/tree/objects";
+} from "../../../src/gitops/releases/k0sValues";
+import { KUBELET_DIRECTORY } from "../../../src/gitops/releases/foreignValues";
+import { readSeedReleases } from "../../../src/gitops/seeds";
+import type { JsonMap } from "../../../src/gitops/tree/json";
+import type { TreeObject } from "../../../src/gitops/tree/objects";
 import { RELEASE, REPOSITORY, STORAGE_WORKER, reading, refusalOf } from "./releaseTree";
 import type { Files } from "./releaseTree";
 import { removeTrees } from "./simpleTree";

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { TEMPLATE_SEEDS } from "../../../operations/setup/init/gitops/template";
+import { TEMPLATE_SEEDS } from "../../../src/commands/setup/init/gitops/template";
 import { configMap, kustomization, saidAbout, yamlOf } from "./layouts";
 
 let directory: string;

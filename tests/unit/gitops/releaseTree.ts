@@ -1,9 +1,9 @@
 /** A tree with one HelmRelease, edits of it, and what is read from it. */
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
-import type { GitOpsReading } from "../../../gitops/readGitOps";
-import type { DiskOwner, Disks } from "../../../gitops/releases/cephDisks";
-import type { ParsedRelease } from "../../../gitops/releases/release";
-import type { GitOpsModel } from "../../../site/gitops/model";
+import type { GitOpsReading } from "../../../src/gitops/readGitOps";
+import type { DiskOwner, Disks } from "../../../src/gitops/releases/cephDisks";
+import type { ParsedRelease } from "../../../src/gitops/releases/release";
+import type { GitOpsModel } from "../../../src/site/gitops/model";
 import { simplePrograms, treeOf } from "./simpleTree";
 
 export const RELEASE = `apiVersion: helm.toolkit.fluxcd.io/v2

@@ -1,9 +1,9 @@
 /** HelmReleases of a tree as the releases that Helm installs before Flux. */
 import { join } from "node:path";
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
-import { locateTreeRepository } from "../../../gitops/readGitOps";
-import { checkout } from "../../../lab/paths";
-import type { GitOpsModel } from "../../../site/gitops/model";
+import { locateTreeRepository } from "../../../src/gitops/readGitOps";
+import { checkout } from "../../../dev/lab/paths";
+import type { GitOpsModel } from "../../../src/site/gitops/model";
 import {
   FILES,
   RELEASE,

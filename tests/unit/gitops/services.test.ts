@@ -1,8 +1,8 @@
 /** The warnings of a tree whose Services would get no address, or could not be reached. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { CILIUM_L2_VALUES, CILIUM_L2_POLICY } from "../../../contract/loadBalancer";
-import { loadSiteWithWarnings } from "../../../site/load";
+import { CILIUM_L2_VALUES, CILIUM_L2_POLICY } from "../../../src/contract/loadBalancer";
+import { loadSiteWithWarnings } from "../../../src/site/load";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, siteTree, treeOf } from "./simpleTree";
 

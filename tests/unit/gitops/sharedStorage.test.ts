@@ -1,12 +1,12 @@
 /** A temporary cluster does not mount the NAS of a permanent stack. */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { parseSiteWithWarnings } from "../../../site/load";
-import type { SiteModel } from "../../../site/model";
+import { parseSiteWithWarnings } from "../../../src/site/load";
+import type { SiteModel } from "../../../src/site/model";
 import { section } from "../../documents";
 import { firstSite, followEdits } from "../../firstRepository";
 import { sectionWithRecipes } from "../../recipes";
-import { devSite } from "../site/copies/site";
+import { devSite } from "../temporaryClusters/site/site";
 import { kustomization, objectOf, saidAbout, yamlOf } from "./layouts";
 import { removeTrees, siteTree, treeOf } from "./simpleTree";
 

@@ -4,11 +4,11 @@ import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { stringify } from "yaml";
-import { PROGRAMS } from "../../../gitops/tree/commands";
-import type { CommandRunner, TreePrograms } from "../../../gitops/tree/commands";
-import { parseGoYaml, parseGoYamlDocuments } from "../../../gitops/tree/goYaml";
-import { isJsonMap, mapAt, textsAt } from "../../../gitops/tree/json";
-import type { Json, JsonMap } from "../../../gitops/tree/json";
+import { PROGRAMS } from "../../../src/gitops/tree/commands";
+import type { CommandRunner, TreePrograms } from "../../../src/gitops/tree/commands";
+import { parseGoYaml, parseGoYamlDocuments } from "../../../src/gitops/tree/goYaml";
+import { isJsonMap, mapAt, textsAt } from "../../../src/gitops/tree/json";
+import type { Json, JsonMap } from "../../../src/gitops/tree/json";
 
 const made: string[] = [];
 

@@ -1,10 +1,10 @@
 /** Encrypted objects are decrypted by sops, and only if they are read. */
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
-import type { CommandRunner } from "../../../gitops/tree/commands";
-import { PROGRAMS } from "../../../gitops/tree/commands";
-import { parseGoYaml } from "../../../gitops/tree/goYaml";
-import { isJsonMap, mapAt } from "../../../gitops/tree/json";
-import { decrypt, isSopsEncrypted } from "../../../gitops/tree/sops";
+import type { CommandRunner } from "../../../src/gitops/tree/commands";
+import { PROGRAMS } from "../../../src/gitops/tree/commands";
+import { parseGoYaml } from "../../../src/gitops/tree/goYaml";
+import { isJsonMap, mapAt } from "../../../src/gitops/tree/json";
+import { decrypt, isSopsEncrypted } from "../../../src/gitops/tree/sops";
 import {
   chmodSync,
   existsSync,

@@ -2,7 +2,7 @@
 import { execFileSync } from "node:child_process";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
-import { CommandError, MissingProgram, runCommand } from "../../../gitops/tree/commands";
+import { CommandError, MissingProgram, runCommand } from "../../../src/gitops/tree/commands";
 import { configMap, kustomization, mapsIn, objectOf, saidAbout, yamlOf } from "./layouts";
 import { RELEASE, REPOSITORY } from "./releaseTree";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";

@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
-import { inspectGitCheckout } from "../../../gitops/repository";
+import { inspectGitCheckout } from "../../../src/gitops/repository";
 import { configMap, mapsIn } from "./layouts";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 

@@ -1,6 +1,6 @@
 /** The expressions of postBuild, and their patterns. */
-import { globMatcher } from "../../../gitops/tree/glob";
-import { substituteVars } from "../../../gitops/tree/substitute";
+import { globMatcher } from "../../../src/gitops/tree/glob";
+import { substituteVars } from "../../../src/gitops/tree/substitute";
 import { REFUSED, RESULTS, VARIABLES } from "../../fixtures/substitutions";
 
 const variables = new Map(Object.entries(VARIABLES));

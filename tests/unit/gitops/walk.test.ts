@@ -1,10 +1,10 @@
 /** How often the reader of a tree looks up variables. */
-import { SETTINGS_MAP, rootKustomization } from "../../../gitops/tree/pulumiObjects";
-import { GitCheckout } from "../../../gitops/tree/checkout";
-import { KustomizeBuilder } from "../../../gitops/tree/kustomize";
-import { FluxSourceResolver } from "../../../gitops/tree/sources";
-import { kubeKey } from "../../../gitops/tree/objects";
-import { walkFluxTree } from "../../../gitops/tree/walk";
+import { SETTINGS_MAP, rootKustomization } from "../../../src/gitops/tree/pulumiObjects";
+import { GitCheckout } from "../../../src/gitops/tree/checkout";
+import { KustomizeBuilder } from "../../../src/gitops/tree/kustomize";
+import { FluxSourceResolver } from "../../../src/gitops/tree/sources";
+import { kubeKey } from "../../../src/gitops/tree/objects";
+import { walkFluxTree } from "../../../src/gitops/tree/walk";
 import { removeTrees, simplePrograms, treeOf } from "./simpleTree";
 
 afterAll(removeTrees);

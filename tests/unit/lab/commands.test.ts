@@ -1,5 +1,5 @@
 /** The contract suite for NixOS finds the programs of a script, to look for them on each PATH. */
-import { programsCalled } from "../../../lab/contract/nixos/commands";
+import { programsCalled } from "../../../dev/lab/contract/nixos/commands";
 
 test.each<[string, string[]]>([
   ["a | b && c || d; e & f", ["a", "b", "c", "d", "e", "f"]],

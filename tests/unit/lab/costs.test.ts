@@ -1,7 +1,7 @@
 /** The processor time with which .ci/run ends. */
 import { execFileSync } from "node:child_process";
-import { checkout } from "../../../lab/paths";
-import { formatTestCosts } from "../../../lab/suites/costs";
+import { checkout } from "../../../dev/lab/paths";
+import { formatTestCosts } from "../../../dev/lab/suites/costs";
 
 test("a file counts with its lab, and with each of its runs", () => {
   const costs = [

@@ -5,8 +5,8 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { UnavailableError, download, parseSum } from "../../../lab/kubernetes/download";
-import { SOURCES, type Source } from "../../../lab/kubernetes/programs";
+import { UnavailableError, download, parseSum } from "../../../dev/lab/kubernetes/download";
+import { SOURCES, type Source } from "../../../dev/lab/kubernetes/programs";
 
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-download-"));
 const files: { [path: string]: string } = {};

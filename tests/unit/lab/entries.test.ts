@@ -1,9 +1,9 @@
-/** The shell scripts around the tests: .ci/run, and tools/compile. */
+/** The shell scripts around the tests: .ci/run, and dev/tools/compile. */
 import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 
 let root: string;
 beforeEach(() => (root = fs.mkdtempSync(join(tmpdir(), "pulumi-microvm-entries-"))));
@@ -29,7 +29,7 @@ test.each([
   ["a test is skipped", "echo 3 passed, 0 failed, 2 skipped", "7 passed, 1 failed, 2 skipped", 1],
 ])(".ci/run ends with the sum of verify, test and test:lab if %s", (_, first, sum, code) => {
   write(".ci/run", fs.readFileSync(join(checkout, ".ci", "run"), "utf8"));
-  for (const entry of ["tools/run", "lab/run"]) write(entry, '#!/bin/sh\necho "$1"\n');
+  for (const entry of ["dev/tools/run", "dev/lab/run"]) write(entry, '#!/bin/sh\necho "$1"\n');
   for (const [one, other] of [
     ["test", "run verify"],
     ["run verify", "test"],
@@ -42,18 +42,17 @@ test.each([
   }
 });
 
-describe("tools/compile", () => {
-  const program = join(checkout, "tools", "compile");
-  const outputs = ["site/a.js", "site/a.d.ts", "cli/a.js", "cli/a.d.ts"].map((one) => `bin/${one}`);
+describe("dev/tools/compile", () => {
+  const program = join(checkout, "dev", "tools", "compile");
+  const outputs = ["src/site/a.js", "src/site/a.d.ts", "src/cli/a.js", "src/cli/a.d.ts"].map((one) => `bin/${one}`);
 
   beforeEach(() => {
-    const files = ["index.ts", "tsconfig.json", "package-lock.json", "provider/scripts/a.sh"];
-    const product = "contract base site clients evaluation gitops components operations cli";
-    const folders = `${product} observation support tools lab bench`.split(" ");
+    const files = ["index.ts", "tsconfig.json", "package-lock.json", "src/provider/scripts/a.sh"];
+    const folders = ["components", "src/site", "src/cli", "dev/lab"];
     for (const file of [...files, ...folders.map((folder) => `${folder}/a.ts`)]) write(file);
     for (const file of [...outputs, "templates/site/.gitignore"]) write(file);
-    write("evaluation/recorder/default.nix");
-    const code = "echo code >>steps; mkdir -p bin/provider bin/cli bin/evaluation";
+    write("src/evaluation/recorder/default.nix");
+    const code = "echo code >>steps; mkdir -p bin/src/provider bin/src/evaluation";
     stub("esbuild", `case $* in *--outdir*) ${code} ;; esac`);
     stub("tsc", "echo declarations >>steps");
   });
@@ -70,9 +69,9 @@ describe("tools/compile", () => {
 
   test("compiles a moved source again, and removes its old output", () => {
     expect([compile(), compile()]).toEqual([["code"], []]);
-    fs.renameSync(join(root, "site/a.ts"), join(root, "site/b.ts"));
+    fs.renameSync(join(root, "src/site/a.ts"), join(root, "src/site/b.ts"));
     expect(compile()).toEqual(["code"]);
-    expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(["bin/cli/a.js"]);
+    expect(outputs.filter((one) => fs.existsSync(join(root, one)))).toEqual(["bin/src/cli/a.js"]);
   });
 
   test.each(["install", "ci"])("compiles once for `npm %s` and the next command", (command) => {
@@ -86,13 +85,13 @@ describe("tools/compile", () => {
     ["another package manager", () => compile("--prepare")],
   ])("%s gets the declarations of the current source", (_, build) => {
     expect([build(), build()]).toEqual([["code", "declarations"], []]);
-    write("site/b.ts");
+    write("src/site/b.ts");
     expect([compile(), build()]).toEqual([["code"], ["declarations"]]);
   });
 
   test("fails each time while a source does not compile", () => {
     compile();
-    write("site/b.ts");
+    write("src/site/b.ts");
     stub("esbuild", "case $* in *--outdir*) exit 1 ;; esac");
     expect([run(program).status, run(program).status]).toEqual([1, 1]);
   });

@@ -1,7 +1,7 @@
 import { chmodSync, mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type * as Environment from "../../../lab/stack/environment";
+import type * as Environment from "../../../dev/lab/stack/environment";
 
 const home = mkdtempSync(join(tmpdir(), "pulumi-microvm-home-"));
 afterAll(() => rmSync(home, { recursive: true }));
@@ -11,7 +11,7 @@ test("the lab's directories do not inherit the set-group-ID bit", () => {
   const places = { PULUMI_MICROVM_LAB_DIR: join(home, "lab"), XDG_CACHE_HOME: home };
   jest.replaceProperty(process, "env", { ...process.env, ...places });
   const { ensureDirectories } = jest.requireActual<typeof Environment>(
-    "../../../lab/stack/environment",
+    "../../../dev/lab/stack/environment",
   );
   ensureDirectories();
   const bits = [".", "lab", "lab/bin", "pulumi-microvm"].map(

@@ -1,6 +1,6 @@
 /** Ports for the programs that tests start. */
 import { createServer } from "node:net";
-import { freePorts } from "../../../lab/machines/freePorts";
+import { freePorts } from "../../../dev/lab/machines/freePorts";
 
 const drawn: number[] = [];
 jest.mock("node:crypto", () => ({

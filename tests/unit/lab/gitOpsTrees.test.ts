@@ -7,14 +7,14 @@ import * as pulumi from "@pulumi/pulumi";
 import { parseAllDocuments } from "yaml";
 import { z } from "zod";
 import { readGitOpsInProgram } from "../../../components/gitops/reader";
-import type { GitOpsSecrets } from "../../../gitops/readGitOps";
-import { mapDisksByNode } from "../../../gitops/releases/cephDisks";
-import { checkout } from "../../../lab/paths";
+import type { GitOpsSecrets } from "../../../src/gitops/readGitOps";
+import { mapDisksByNode } from "../../../src/gitops/releases/cephDisks";
+import { checkout } from "../../../dev/lab/paths";
 import { loadSite } from "../../siteFiles";
 import { STORAGE_WORKER } from "../gitops/releaseTree";
 import { simplePrograms } from "../gitops/simpleTree";
 
-const LAB = join(checkout, "lab", "gitops");
+const LAB = join(checkout, "dev", "lab", "gitops");
 const TEMPLATE = join(checkout, "templates", "site", "gitops");
 
 const manifest = z.looseObject({

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { makeOnce } from "../../../support/cache";
+import { makeOnce } from "../../../dev/support/cache";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-lock-"));
 afterAll(() => rmSync(directory, { recursive: true }));

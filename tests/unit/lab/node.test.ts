@@ -1,4 +1,4 @@
-/** support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs. */
+/** dev/support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs. */
 import { execFile, spawnSync } from "node:child_process";
 import {
   existsSync,
@@ -12,9 +12,9 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
+import { checkout } from "../../../dev/lab/paths";
 
-const prepare = join(checkout, "support", "prepare.sh");
+const prepare = join(checkout, "dev", "support", "prepare.sh");
 const text = readFileSync(prepare, "utf8");
 const MAJOR = /^NODE_MAJOR=(\d+)$/m.exec(text)?.[1] ?? "";
 const VERSION = /^NODE_VERSION=(\S+)$/m.exec(text)?.[1] ?? "";

@@ -2,10 +2,10 @@
 import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { FLUX, GITEA_SOURCE } from "../../../lab/kubernetes/addOns";
-import { copyFromCondaForge } from "../../../lab/kubernetes/condaForge";
-import { copyFromPath } from "../../../lab/kubernetes/onPath";
-import { SOURCES, type Source } from "../../../lab/kubernetes/programs";
+import { FLUX, GITEA_SOURCE } from "../../../dev/lab/kubernetes/addOns";
+import { copyFromCondaForge } from "../../../dev/lab/kubernetes/condaForge";
+import { copyFromPath } from "../../../dev/lab/kubernetes/onPath";
+import { SOURCES, type Source } from "../../../dev/lab/kubernetes/programs";
 
 const scratch = mkdtempSync(join(tmpdir(), "pulumi-microvm-path-"));
 const path = process.env["PATH"];

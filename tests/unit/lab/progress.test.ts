@@ -1,5 +1,5 @@
 /** What the steps of the lab leave on the screen. */
-import { hideSteps, step } from "../../../support/progress";
+import { hideSteps, step } from "../../../dev/support/progress";
 
 /** The lines that a step writes, without its seconds. */
 async function linesOf(action: () => Promise<void>): Promise<string[]> {

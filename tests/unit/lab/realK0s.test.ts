@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { labSource } from "../../../lab/paths";
-import { inspectBinary } from "../../../lab/realK0s/binary";
-import { siteFileIn, writeSite } from "../../../lab/realK0s/site";
+import { labSource } from "../../../dev/lab/paths";
+import { inspectBinary } from "../../../dev/lab/realK0s/binary";
+import { siteFileIn, writeSite } from "../../../dev/lab/realK0s/site";
 import { loadSite } from "../../siteFiles";
 
 let directory: string;

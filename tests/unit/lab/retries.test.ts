@@ -2,8 +2,8 @@
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { attemptGo } from "../../../lab/install/goModule";
-import { startLabs } from "../../../lab/suites/testLabs";
+import { attemptGo } from "../../../dev/lab/install/goModule";
+import { startLabs } from "../../../dev/lab/suites/testLabs";
 
 let directory: string;
 beforeEach(() => {

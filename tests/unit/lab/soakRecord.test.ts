@@ -3,8 +3,8 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout } from "../../../lab/paths";
-import { chooseSeed, passedIn } from "../../../lab/suites/soakRecord";
+import { checkout } from "../../../dev/lab/paths";
+import { chooseSeed, passedIn } from "../../../dev/lab/suites/soakRecord";
 
 /** Each test notes that it ran. The one that FAILING names fails. */
 const TABLE = `

@@ -1,4 +1,4 @@
-import { columns } from "../../../lab/machines/status";
+import { columns } from "../../../dev/lab/machines/status";
 
 test("a long name does not run into the next column", () => {
   const text = columns([

@@ -1,13 +1,13 @@
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { combined, failuresIn, resultsIn, unstable } from "../../../lab/suites/jestRun";
-import type { Run } from "../../../lab/suites/jestRun";
-import type { Result } from "../../../support/results";
-import { checkout } from "../../../lab/paths";
-import { passedIn } from "../../../lab/suites/soakRecord";
-import { contractCounts } from "../../../lab/suites/suite";
-import { summary, total } from "../../../support/results";
+import { combined, failuresIn, resultsIn, unstable } from "../../../dev/lab/suites/jestRun";
+import type { Run } from "../../../dev/lab/suites/jestRun";
+import type { Result } from "../../../dev/support/results";
+import { checkout } from "../../../dev/lab/paths";
+import { passedIn } from "../../../dev/lab/suites/soakRecord";
+import { contractCounts } from "../../../dev/lab/suites/suite";
+import { summary, total } from "../../../dev/support/results";
 
 const directory = mkdtempSync(join(tmpdir(), "pulumi-microvm-suite-"));
 const report = join(directory, "report.json");

@@ -3,9 +3,9 @@ import { spawnSync } from "node:child_process";
 import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { checkout } from "../../../lab/paths";
-import { SLOW_FILES } from "../../../lab/suites/slowFiles";
-import { makeScratchDirectory } from "../../../lab/suites/tuning";
+import { checkout } from "../../../dev/lab/paths";
+import { SLOW_FILES } from "../../../dev/lab/suites/slowFiles";
+import { makeScratchDirectory } from "../../../dev/lab/suites/tuning";
 
 let root: string;
 beforeEach(() => (root = fs.mkdtempSync(join(tmpdir(), "pulumi-microvm-tuning-"))));

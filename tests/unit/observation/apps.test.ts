@@ -1,21 +1,21 @@
 /** The reads of apps, claims and backups: one that fails hides no other, and none is per app. */
-import { ProviderError } from "../../../base/errors";
-import { asRead } from "../../../base/reading";
-import { readAppsStatus } from "../../../observation/apps";
-import type { AppsDepth } from "../../../observation/apps";
-import { listBucketSnapshots } from "../../../observation/backupAgent";
-import { openWorkerDisks } from "../../../observation/workerDisks";
-import { statusOf } from "../operations/status/statusOf";
+import { ProviderError } from "../../../src/base/errors";
+import { asRead } from "../../../src/base/reading";
+import { readAppsStatus } from "../../../src/observation/apps";
+import type { AppsDepth } from "../../../src/observation/apps";
+import { listBucketSnapshots } from "../../../src/backups/observation/agent";
+import { openWorkerDisks } from "../../../src/observation/workerDisks";
+import { statusOf } from "../commands/status/statusOf";
 import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../clients/apps/objects";
 import { clusterWith, onNodes, pod, volume, workload } from "../clients/apps/objects";
-import { BACKUP_MAPS, CLAIMS, hoursAgo, settingsMap } from "../clients/backups/bucket";
+import { BACKUP_MAPS, CLAIMS, hoursAgo, settingsMap } from "../backups/clients/bucket";
 import type { FakeApi } from "../clients/kube/fakeApi";
 
-jest.mock("../../../observation/workerDisks");
-jest.mock("../../../observation/backupAgent");
+jest.mock("../../../src/observation/workerDisks");
+jest.mock("../../../src/backups/observation/agent");
 
 const actual = jest.requireActual<{ openWorkerDisks: typeof openWorkerDisks }>(
-  "../../../observation/workerDisks",
+  "../../../src/observation/workerDisks",
 );
 
 const UNSAVED = { metadata: { name: "db", creationTimestamp: hoursAgo(99) }, spec: {} };

@@ -1,9 +1,9 @@
 /** What is at risk although it runs: from the objects of the API to the findings, also of `up`. */
-import { NO_REPOSITORY_CAUSE } from "../../../clients/backups/resticErrors";
-import { readAppsStatus } from "../../../observation/apps";
-import type { AppsDepth } from "../../../observation/apps";
-import { listBucketSnapshots } from "../../../observation/backupAgent";
-import { openWorkerDisks } from "../../../observation/workerDisks";
+import { NO_REPOSITORY_CAUSE } from "../../../src/backups/clients/resticErrors";
+import { readAppsStatus } from "../../../src/observation/apps";
+import type { AppsDepth } from "../../../src/observation/apps";
+import { listBucketSnapshots } from "../../../src/backups/observation/agent";
+import { openWorkerDisks } from "../../../src/observation/workerDisks";
 import { DEPLOYMENTS, MEMBERS, PODS, READY, VOLUMES } from "../clients/apps/objects";
 import { clusterWith, pod, volume, workload } from "../clients/apps/objects";
 import {
@@ -14,11 +14,11 @@ import {
   settingsMap,
   snapshotsOf,
   volumeName,
-} from "../clients/backups/bucket";
-import { statusOf } from "../operations/status/statusOf";
+} from "../backups/clients/bucket";
+import { statusOf } from "../commands/status/statusOf";
 
-jest.mock("../../../observation/workerDisks");
-jest.mock("../../../observation/backupAgent");
+jest.mock("../../../src/observation/workerDisks");
+jest.mock("../../../src/backups/observation/agent");
 
 const NAMESPACES = "/api/v1/namespaces";
 const SCHEDULES = "/apis/k8up.io/v1/schedules";

@@ -1,24 +1,24 @@
 /** Stand-ins for a guest with k0s, and what tests of the cluster's members share. */
-import { asRead } from "../../../base/reading";
-import { readEtcdAlarms } from "../../../clients/k0s/etcdAlarms";
-import type { Call } from "../../../clients/host/operation";
-import { clusterConfigSchema } from "../../../contract/resources/config";
-import type { KubeletRegistration } from "../../../clients/k0s/registration";
-import type { ClusterConfig } from "../../../contract/resources/config";
-import type { K0sGuestApi, K0sFacts } from "../../../clients/k0s/k0sGuest";
-import type { AnnotationPatch, KubeApi } from "../../../clients/kube/client";
-import type { EtcdMember, KubeNode, KubeLabels, Pod } from "../../../clients/kube/objects";
-import type { ObservedMember } from "../../../clients/k0s/members";
-import type { K0sState } from "../../../clients/k0s/observed";
-import { ProviderError } from "../../../base/errors";
-import type { Limits } from "../../../base/wait";
-import type { ImagePull } from "../../../clients/kube/imagePulls";
-import type { MemberAccess } from "../../../provider/rollout/gate";
-import { inputs } from "../../../contract/resources/k0sNode";
-import type { Inputs } from "../../../provider/resources/k0sNode/state";
+import { asRead } from "../../../src/base/reading";
+import { readEtcdAlarms } from "../../../src/clients/k0s/etcdAlarms";
+import type { Call } from "../../../src/clients/host/operation";
+import { clusterConfigSchema } from "../../../src/contract/resources/config";
+import type { KubeletRegistration } from "../../../src/clients/k0s/registration";
+import type { ClusterConfig } from "../../../src/contract/resources/config";
+import type { K0sGuestApi, K0sFacts } from "../../../src/clients/k0s/k0sGuest";
+import type { AnnotationPatch, KubeApi } from "../../../src/clients/kube/client";
+import type { EtcdMember, KubeNode, KubeLabels, Pod } from "../../../src/clients/kube/objects";
+import type { ObservedMember } from "../../../src/clients/k0s/members";
+import type { K0sState } from "../../../src/clients/k0s/observed";
+import { ProviderError } from "../../../src/base/errors";
+import type { Limits } from "../../../src/base/wait";
+import type { ImagePull } from "../../../src/clients/kube/imagePulls";
+import type { MemberAccess } from "../../../src/provider/rollout/gate";
+import { inputs } from "../../../src/contract/resources/k0sNode";
+import type { Inputs } from "../../../src/provider/resources/k0sNode/state";
 import { identity } from "../clients/kube/apiServer";
 import { FakeApi } from "../clients/kube/fakeApi";
-import { MemberRollout } from "../../../provider/rollout/rollout";
+import { MemberRollout } from "../../../src/provider/rollout/rollout";
 
 export const EMPTY: K0sFacts = {
   role: "worker",

@@ -1,10 +1,10 @@
 /** The context that lifecycle.ts passes to a resource, and its pool of hosts. */
-import { localConfigSchema } from "../../../base/configSchema";
-import { HostPool } from "../../../provider/lifecycle/pool";
-import { silentLog } from "../../../base/log";
-import type { EngineLog } from "../../../base/log";
-import type { Context } from "../../../provider/lifecycle/resource";
-import { ClusterLock } from "../../../provider/rollout/clusterLock";
+import { localConfigSchema } from "../../../src/base/configSchema";
+import { HostPool } from "../../../src/provider/lifecycle/pool";
+import { silentLog } from "../../../src/base/log";
+import type { EngineLog } from "../../../src/base/log";
+import type { Context } from "../../../src/provider/lifecycle/resource";
+import { ClusterLock } from "../../../src/provider/rollout/clusterLock";
 import type { ScriptedHost } from "../../grpc/scriptedHost";
 
 /** A pool whose hypervisor `h` is this host. `privateKey`: the key that the host accepts. */

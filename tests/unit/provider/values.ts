@@ -1,7 +1,7 @@
 /** Generated property maps, with secrets and unknown values at any depth. */
 import * as fc from "fast-check";
-import { SecretValue, UNKNOWN_VALUE } from "../../../base/wire";
-import type { WireValue, WireMap } from "../../../base/wire";
+import { SecretValue, UNKNOWN_VALUE } from "../../../src/base/wire";
+import type { WireValue, WireMap } from "../../../src/base/wire";
 
 const key = fc.string({ maxLength: 12 });
 const { value } = fc.letrec<{ value: WireValue; map: WireMap }>((tie) => ({

@@ -1,7 +1,7 @@
 /** The state of an older release lacks what later releases add. That is not drift. */
-import { RESOURCES_BY_TOKEN } from "../../../provider/resources";
+import { RESOURCES_BY_TOKEN } from "../../../src/provider/resources";
 import { volume } from "../../grpc/inputs";
-import { END, build, refresh, step } from "../operations/plan/eventLog";
+import { END, build, refresh, step } from "../commands/plan/eventLog";
 
 function driftOf(
   oldOutputs: Record<string, unknown>,

@@ -2,9 +2,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
-import { undescribed } from "../../../lab/release/offers";
-import { pulumiPackageSchema } from "../../../provider/protocol/schema";
+import { checkout } from "../../../dev/lab/paths";
+import { undescribed } from "../../../dev/lab/release/offers";
+import { pulumiPackageSchema } from "../../../src/provider/protocol/schema";
 import { breaksOf, releasesWith } from "../../releases";
 
 const PROVIDER = "offers/provider-schema.json";

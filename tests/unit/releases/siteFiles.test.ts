@@ -2,9 +2,9 @@
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { flakeSiteMismatches, parseFlakeOutput } from "../../../evaluation/output";
-import { loadSiteWithWarnings } from "../../../site/load";
-import { renderSiteJson } from "../../../site/siteJson";
+import { flakeSiteMismatches, parseFlakeOutput } from "../../../src/evaluation/output";
+import { loadSiteWithWarnings } from "../../../src/site/load";
+import { renderSiteJson } from "../../../src/site/siteJson";
 import { releasesWith } from "../../releases";
 import { parseSite } from "../../siteFiles";
 

@@ -1,6 +1,6 @@
 /** The remedies for a whole cluster, each followed to an empty preview. */
-import { backUpCluster } from "../../../provider/backup/backups";
-import { errorText } from "../../../base/errors";
+import { backUpCluster } from "../../../src/backups/provider/backups";
+import { errorText } from "../../../src/base/errors";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { BALANCER } from "../../k0s/machines";

@@ -2,8 +2,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CONSENT_ENV } from "../../../contract/consent";
-import { requireConsentToNewCluster } from "../../../provider/resources/k0sCluster/earlierBackups";
+import { CONSENT_ENV } from "../../../src/contract/consent";
+import { requireConsentToNewCluster } from "../../../src/backups/provider/newClusterGuard";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import { ClusterOperator } from "../../remedies/cluster/operator";
 

@@ -1,11 +1,11 @@
 /** Each step that ends pods asks the cluster first: in its plan, and again before it acts. */
-import { ProviderError, errorText } from "../../../base/errors";
-import type { Admission } from "../../../clients/kube/admission";
-import { KubeClient } from "../../../clients/kube/client";
-import { NOTHING_CONFIRMED } from "../../../contract/confirmation";
-import type { DeletedClaim } from "../../../contract/deletedClaims";
-import { planRestart, restartVms } from "../../../provider/commands/restart";
-import { drainHost } from "../../../provider/rollout/hostDrain";
+import { ProviderError, errorText } from "../../../src/base/errors";
+import type { Admission } from "../../../src/clients/kube/admission";
+import { KubeClient } from "../../../src/clients/kube/client";
+import { NOTHING_CONFIRMED } from "../../../src/contract/confirmation";
+import type { DeletedClaim } from "../../../src/pvcs/contract/deletedPvcs";
+import { planRestart, restartVms } from "../../../src/provider/commands/restart";
+import { drainHost } from "../../../src/provider/rollout/hostDrain";
 import { operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
 import { members } from "../../remedies/cluster/site";

@@ -1,8 +1,8 @@
 /** The login of the stack's kubeconfig: docs/operations.md#the-kubeconfig. */
 import { z } from "zod";
-import { SecretValue, revealSecrets } from "../../../base/wire";
-import { ADMIN_ACCOUNT } from "../../../clients/k0s/adminAccount";
-import { kubeconfigAccount, makeKubeconfig } from "../../../clients/k0s/kubeconfig";
+import { SecretValue, revealSecrets } from "../../../src/base/wire";
+import { ADMIN_ACCOUNT } from "../../../src/clients/k0s/adminAccount";
+import { kubeconfigAccount, makeKubeconfig } from "../../../src/clients/k0s/kubeconfig";
 import { accountToken } from "../../k0s/objects";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";

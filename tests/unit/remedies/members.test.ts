@@ -1,5 +1,5 @@
 /** The remedies for members of a cluster, each followed to an empty preview. */
-import { KubeClient } from "../../../clients/kube/client";
+import { KubeClient } from "../../../src/clients/kube/client";
 import { ONE, THREE, each, operatorOf } from "../../remedies/cluster/common";
 import { ipOf, members } from "../../remedies/cluster/site";
 import { followRemedy } from "../../remedies/follow";

@@ -1,8 +1,8 @@
 /** New nameservers reach the pods of the cluster's own services. */
-import { KubeClient } from "../../../clients/kube/client";
-import { ApiFailure } from "../../../clients/kube/failure";
-import type { Pod } from "../../../clients/kube/objects";
-import { POD_SETTINGS_KEY, nextPodSettingsRecord } from "../../../clients/kube/podSettings";
+import { KubeClient } from "../../../src/clients/kube/client";
+import { ApiFailure } from "../../../src/clients/kube/failure";
+import type { Pod } from "../../../src/clients/kube/objects";
+import { POD_SETTINGS_KEY, nextPodSettingsRecord } from "../../../src/clients/kube/podSettings";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
 import { node, pod } from "../provider/clusterStandIns";

@@ -1,5 +1,5 @@
 /** What the next `up` has left to record, after an `up` in which a `K0sNode` has changed its VM. */
-import { listUnrecorded } from "../../../operations/plan/unrecorded";
+import { listUnrecorded } from "../../../src/commands/plan/unrecorded";
 import { ONE, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";
 

@@ -1,8 +1,8 @@
 /** `restart` on the machines in memory: its order, its gates, and what it leaves alone. */
-import { errorText } from "../../../base/errors";
-import { KubeClient } from "../../../clients/kube/client";
-import { planRestart, restartVms } from "../../../provider/commands/restart";
-import { printForeignCordons } from "../../../operations/stack/cluster";
+import { errorText } from "../../../src/base/errors";
+import { KubeClient } from "../../../src/clients/kube/client";
+import { planRestart, restartVms } from "../../../src/provider/commands/restart";
+import { printForeignCordons } from "../../../src/commands/stack/cluster";
 import { Api } from "../../k0s/api";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";

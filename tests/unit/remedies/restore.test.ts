@@ -1,7 +1,7 @@
 /** The remedies of `restore` that require an `up` while the cluster has no data or no quorum. */
 import { Readable } from "node:stream";
-import { errorText } from "../../../base/errors";
-import { planClusterRestore, restoreCluster } from "../../../provider/commands/restore";
+import { errorText } from "../../../src/base/errors";
+import { planClusterRestore, restoreCluster } from "../../../src/recovery/provider/restore";
 import { fingerprint } from "../../grpc/scriptedCluster";
 import { ONE, THREE, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import type { ClusterOperator } from "../../remedies/cluster/operator";

@@ -1,5 +1,5 @@
 /** The Services that a preview names as unreachable. */
-import { CILIUM_L2_POLICY } from "../../../contract/loadBalancer";
+import { CILIUM_L2_POLICY } from "../../../src/contract/loadBalancer";
 import { operatorOf } from "../../remedies/cluster/common";
 import { members } from "../../remedies/cluster/site";
 import type { Site } from "../../remedies/cluster/site";

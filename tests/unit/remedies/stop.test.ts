@@ -1,5 +1,5 @@
 /** `cluster.running: false`: the order of a stop, what waits meanwhile, and interrupted runs. */
-import { ProviderError } from "../../../base/errors";
+import { ProviderError } from "../../../src/base/errors";
 import { ONE, THREE, each, foreign, importing, operatorOf } from "../../remedies/cluster/common";
 import { ClusterOperator } from "../../remedies/cluster/operator";
 import { members } from "../../remedies/cluster/site";

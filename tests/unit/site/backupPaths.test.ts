@@ -1,6 +1,6 @@
 /** Each stack has its own repository for the backups of claims. */
 import { writeFileSync } from "node:fs";
-import { stackRepository } from "../../../site/stack";
+import { stackRepository } from "../../../src/site/stack";
 import { place, useStandIns } from "../cli/standIns";
 
 useStandIns();

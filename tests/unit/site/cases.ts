@@ -1,6 +1,6 @@
 /** A right site file, and faults that single edits of it cause. */
-import { SiteError, formatSiteIssue } from "../../../site/parse/issues";
-import type { LocatedIssue } from "../../../site/parse/issues";
+import { SiteError, formatSiteIssue } from "../../../src/site/parse/issues";
+import type { LocatedIssue } from "../../../src/site/parse/issues";
 import { parseSite } from "../../siteFiles";
 
 export const KEY =

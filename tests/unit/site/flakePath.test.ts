@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { absoluteFlakeRef, decodeFlakePath, encodeNixPath } from "../../../site/flakePath";
+import { absoluteFlakeRef, decodeFlakePath, encodeNixPath } from "../../../src/site/flakePath";
 import { parseSite } from "../../siteFiles";
 import { SITE } from "./cases";
 

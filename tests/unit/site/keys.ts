@@ -1,6 +1,6 @@
 /** The keys of the site file, as paths, from its schema. A map's entries are `*`. Pure. */
 import { z } from "zod";
-import { siteSchema } from "../../../site/schema";
+import { siteSchema } from "../../../src/site/schema";
 
 /** Keys with a value of their own, entries of maps, and maps of keys that may be left out. */
 export function siteKeys(): string[] {

@@ -1,7 +1,7 @@
 /** Faults of a site file as a whole: all are reported together, and each one once. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { loadSiteWithWarnings } from "../../../site/load";
+import { loadSiteWithWarnings } from "../../../src/site/load";
 import { loadSite, parseSite } from "../../siteFiles";
 import { KEY, SITE, faultsOf, issuesOf } from "./cases";
 
@@ -175,9 +175,9 @@ test("empty maps are valid", () => {
 test("the examples in stacks/ have no faults", () => {
   for (const name of ["lab", "example-small", "example-production"]) {
     const file = join(__dirname, "..", "..", "..", "stacks", `${name}.yaml`);
-    // `npm run lab` makes the lab's tree from lab/gitops, and adds Flux's manifests.
+    // `npm run lab` makes the lab's tree from dev/lab/gitops, and adds Flux's manifests.
     const text = readFileSync(file, "utf8")
-      .replace("../.site/gitops", "../lab/gitops")
+      .replace("../.site/gitops", "../dev/lab/gitops")
       .replace("flux-system/gotk-components.yaml", "apps.yaml");
     expect(parseSite(text, file).vms.length).toBeGreaterThan(2);
   }

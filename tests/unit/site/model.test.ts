@@ -3,14 +3,14 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { stringify, parse } from "yaml";
 import { z } from "zod";
-import { checkout } from "../../../lab/paths";
-import { jsonSchema } from "../../../tools/schema/jsonSchema";
-import { siteFilePage } from "../../../tools/schema/siteFilePage";
+import { checkout } from "../../../dev/lab/paths";
+import { jsonSchema } from "../../../dev/tools/schema/jsonSchema";
+import { siteFilePage } from "../../../dev/tools/schema/siteFilePage";
 import { parseSite, plainLabSite } from "../../siteFiles";
-import { intToIpv4, isUsableIp, ipv4ToInt } from "../../../contract/ip";
-import { formatSize, parseQuantityText } from "../../../contract/sizes";
-import { renderSiteJson } from "../../../site/siteJson";
-import { parseDuration, parseSize } from "../../../site/parse/units";
+import { intToIpv4, isUsableIp, ipv4ToInt } from "../../../src/contract/ip";
+import { formatSize, parseQuantityText } from "../../../src/contract/sizes";
+import { renderSiteJson } from "../../../src/site/siteJson";
+import { parseDuration, parseSize } from "../../../src/site/parse/units";
 
 const LAB = plainLabSite().toString();
 const lab = () => parseSite(LAB, "/site/stacks/lab.yaml");
@@ -77,7 +77,7 @@ test("the first and the last address of a network are not host addresses", () =>
 describe("the normalised site", () => {
   test("has every default, and paths relative to the file", () => {
     const site = lab();
-    expect(site.flake).toBe("path:/site/lab/flake");
+    expect(site.flake).toBe("path:/site/dev/lab/flake");
     expect(site.hypervisors[0]).toMatchObject({
       name: "hv1",
       bridge: "br0",

@@ -1,7 +1,7 @@
 /** A model that a program has changed gets the rules of the site file. */
-import type { HostNetwork } from "../../../contract/resources/network";
-import type { ClusterModel, HypervisorModel, SiteModel, VmModel } from "../../../site/model";
-import { checkSiteModel } from "../../../site/modelRules";
+import type { HostNetwork } from "../../../src/contract/resources/network";
+import type { ClusterModel, HypervisorModel, SiteModel, VmModel } from "../../../src/site/model";
+import { checkSiteModel } from "../../../src/site/modelRules";
 import { plainLabModel } from "../../siteFiles";
 
 const lab = plainLabModel();

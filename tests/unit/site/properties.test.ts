@@ -1,7 +1,7 @@
 /** Properties of the loader. MODEL_SEED selects other texts. */
 import * as fc from "fast-check";
 import { parseDocument, stringify, visit } from "yaml";
-import { decodeUtfText } from "../../../base/utfText";
+import { decodeUtfText } from "../../../src/base/utfText";
 import { parseSite } from "../../siteFiles";
 import { SOAK } from "../../selection";
 import { SITE, issuesOf } from "./cases";

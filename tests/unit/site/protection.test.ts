@@ -1,5 +1,5 @@
 /** What the site file and the state protect. */
-import { findDeleteProtection, protectsVolume } from "../../../site/protection";
+import { findDeleteProtection, protectsVolume } from "../../../src/site/protection";
 import { parseSite, plainLabSite } from "../../siteFiles";
 
 function protectionWith(changes: Record<string, unknown>) {

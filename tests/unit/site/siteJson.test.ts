@@ -1,6 +1,6 @@
 /** site.json for Nix: the content of a slice decides which closures an edit changes. */
 import { parseSite } from "../../siteFiles";
-import { siteFilesForNix, renderSiteJson } from "../../../site/siteJson";
+import { siteFilesForNix, renderSiteJson } from "../../../src/site/siteJson";
 import { SITE } from "./cases";
 
 const KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIK1BP2FxcZgl/MDbgbNVrmHOgZKU28m9OepzjxrxIP6q";

@@ -1,5 +1,5 @@
 /** Sweeps `backup --all`: tests/sweep/sweep.ts. */
-import { backUpEverything } from "../../../operations/backups/all";
+import { backUpEverything } from "../../../src/backups/commands/all";
 import { ONE } from "../../remedies/cluster/common";
 import { addBucket, addClaim, addUpload } from "../../sweep/apps";
 import { SweptSite } from "../../sweep/site";

@@ -1,11 +1,11 @@
 /** Sweeps the ending of commands, through `restart` and the end of `recover`: tests/sweep. */
-import { openSiteAndEnd } from "../../../operations/ending/ending";
-import { restartCommand } from "../../../operations/machines/restart";
-import { findDataStillMissing, selectLostClaims } from "../../../operations/recover/claimSteps";
-import { describeRecoveryEnding } from "../../../operations/recover/result";
-import { withSiteHosts } from "../../../operations/stack/siteHosts";
-import { statusCommand } from "../../../operations/status/command";
-import { parseProviderConfig } from "../../../base/parseConfig";
+import { openSiteAndEnd } from "../../../src/commands/ending/ending";
+import { restartCommand } from "../../../src/commands/machines/restart";
+import { findDataStillMissing, selectLostClaims } from "../../../src/recovery/commands/recover/pvcSteps";
+import { describeRecoveryEnding } from "../../../src/recovery/commands/recover/result";
+import { withSiteHosts } from "../../../src/commands/stack/siteHosts";
+import { statusCommand } from "../../../src/commands/status/command";
+import { parseProviderConfig } from "../../../src/base/parseConfig";
 import { ONE, THREE } from "../../remedies/cluster/common";
 import { members } from "../../remedies/cluster/site";
 import { soakTest } from "../../selection";

@@ -1,6 +1,6 @@
 /** Sweeps `status` and `restart` with the stale answers of tests/sweep/stalls.ts. */
-import { restartCommand } from "../../../operations/machines/restart";
-import { statusCommand } from "../../../operations/status/command";
+import { restartCommand } from "../../../src/commands/machines/restart";
+import { statusCommand } from "../../../src/commands/status/command";
 import { members } from "../../remedies/cluster/site";
 import { addApp } from "../../sweep/apps";
 import { SweptSite } from "../../sweep/site";

@@ -1,11 +1,11 @@
 /** Sweeps `status`: tests/sweep/sweep.ts. */
-import { statusCommand } from "../../../operations/status/command";
+import { statusCommand } from "../../../src/commands/status/command";
 import { members } from "../../remedies/cluster/site";
 import { addApp, addBucket, addClaim, addUpload } from "../../sweep/apps";
 import { FACTS_BESIDE_THE_API } from "../../sweep/harmless";
 import { SweptSite } from "../../sweep/site";
 import type { Harmless } from "../../sweep/sweep";
-import { hoursAgo, snapshotsOf } from "../clients/backups/bucket";
+import { hoursAgo, snapshotsOf } from "../backups/clients/bucket";
 
 const SITE = members("kc1", "kw1", "kw2");
 

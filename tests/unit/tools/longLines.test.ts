@@ -3,9 +3,9 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { longLines } from "../../../tools/longLines";
-import { checkout } from "../../../lab/paths";
-import { verifySource } from "../../../tools/verify";
+import { longLines } from "../../../dev/tools/longLines";
+import { checkout } from "../../../dev/lab/paths";
+import { verifySource } from "../../../dev/tools/verify";
 
 test("a line over 100 columns is found, with any content", () => {
   const text = [`# ${"a".repeat(98)}`, `# ${"a".repeat(99)}`, "é".repeat(100), "é".repeat(101)];
@@ -69,7 +69,7 @@ describe("verify", () => {
 });
 
 test("ESLint limits code, comments and strings in the product, the tests and .mjs files", () => {
-  const files = ["provider/protocol/server.ts", __filename, "eslint.config.mjs"];
+  const files = ["src/provider/protocol/server.ts", __filename, "eslint.config.mjs"];
   // One process for all files, because ESLint takes seconds to load.
   const program = `
     const eslint = new (require("eslint").ESLint)();

@@ -1,6 +1,6 @@
 #!/bin/busybox sh
 # shellcheck shell=dash
-# PID 1 after lab/guest/init.sh: runs the scenario in the shared root. Linux passes its name on.
+# PID 1 after dev/lab/guest/init.sh: runs the scenario in the shared root. Linux passes its name on.
 root=/nix/store
 for directory in proc dev; do mount --bind "/$directory" "$root/$directory"; done
 for directory in run tmp; do mount -t tmpfs -o mode=0755 tmpfs "$root/$directory"; done

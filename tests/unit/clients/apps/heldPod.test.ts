@@ -1,6 +1,6 @@
 /** An app that is down because a finalizer keeps its ended pod. */
-import { selectUnreadyApps } from "../../../../clients/apps/unready";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
+import { selectUnreadyApps } from "../../../../src/clients/apps/unready";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
 import { pod, workload } from "./objects";
 
 test("a StatefulSet names the finalizer of its deleted pod", () => {

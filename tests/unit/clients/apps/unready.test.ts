@@ -3,9 +3,9 @@ import {
   explainUnappliedChanges,
   isOfChangedApp,
   listUnappliedChanges,
-} from "../../../../clients/apps/changed";
-import type { ChangedObjects } from "../../../../clients/apps/changed";
-import { isServiceIdle } from "../../../../clients/apps/idle";
+} from "../../../../src/clients/apps/changed";
+import type { ChangedObjects } from "../../../../src/clients/apps/changed";
+import { isServiceIdle } from "../../../../src/clients/apps/idle";
 import {
   describeUnreadyWorkload,
   explainUnreadyApps,
@@ -13,10 +13,10 @@ import {
   listAllPods,
   listAllWorkloads,
   selectUnreadyApps,
-} from "../../../../clients/apps/unready";
-import { FLUX_KIND_TABLE } from "../../../../clients/flux/view";
-import { HELM_RELEASES_PATH } from "../../../../clients/helm/helmReleases";
-import type { ObjectApi } from "../../../../clients/kube/objectClient";
+} from "../../../../src/clients/apps/unready";
+import { FLUX_KIND_TABLE } from "../../../../src/clients/flux/view";
+import { HELM_RELEASES_PATH } from "../../../../src/clients/helm/helmReleases";
+import type { ObjectApi } from "../../../../src/clients/kube/objectClient";
 import { DEPLOYMENTS, PODS, READY, clusterWith, pod, workload } from "./objects";
 
 /** What the ending of a command waits for after these changes. */

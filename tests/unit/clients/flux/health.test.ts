@@ -1,10 +1,10 @@
 /** States that last only for moments. tests/kube/health.test.ts has the real controllers. */
-import { fluxObjectSchema } from "../../../../clients/flux/fluxObjects";
-import { downFluxControllers, fluxTroubles } from "../../../../clients/flux/health";
-import { indexFluxObjects } from "../../../../clients/flux/view";
-import type { FluxKind, Part } from "../../../../clients/flux/view";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import { fluxTroublesOfRun } from "../../../../provider/resources/flux/report";
+import { fluxObjectSchema } from "../../../../src/clients/flux/fluxObjects";
+import { downFluxControllers, fluxTroubles } from "../../../../src/clients/flux/health";
+import { indexFluxObjects } from "../../../../src/clients/flux/view";
+import type { FluxKind, Part } from "../../../../src/clients/flux/view";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import { fluxTroublesOfRun } from "../../../../src/provider/resources/flux/report";
 
 const [OLD, NEW] = ["main@sha1:old", "main@sha1:new"];
 

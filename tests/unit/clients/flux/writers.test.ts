@@ -1,5 +1,5 @@
 /** Who changes an object in the cluster. */
-import { fluxWriterIn, helmReleaseWriters, writersOf } from "../../../../clients/flux/writers";
+import { fluxWriterIn, helmReleaseWriters, writersOf } from "../../../../src/clients/flux/writers";
 
 test.each([
   ["kustomize.toolkit.fluxcd.io", "kustomize-controller: Kustomization flux-system/apps"],

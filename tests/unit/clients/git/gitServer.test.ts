@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { Server } from "node:http";
 import { connect } from "node:net";
 import { Duplex } from "node:stream";
-import { GitServer } from "../../../../clients/git/gitServer";
+import { GitServer } from "../../../../src/clients/git/gitServer";
 
 let server: Server;
 afterEach(() => server.close());

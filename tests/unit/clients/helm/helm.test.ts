@@ -1,29 +1,29 @@
 /** What the provider reads of Helm, and makes of it, without Helm. */
-import { diffHelmManifests, helmDiffLines } from "../../../../clients/helm/changes";
+import { diffHelmManifests, helmDiffLines } from "../../../../src/clients/helm/changes";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { z } from "zod";
-import { chartName } from "../../../../contract/gitops";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import type { KubeObject } from "../../../../clients/kube/objectClient";
+import { chartName } from "../../../../src/contract/gitops";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import type { KubeObject } from "../../../../src/clients/kube/objectClient";
 import {
   helmInstallArgs,
   helmTemplateArgs,
   helmUpgradeArgs,
-} from "../../../../clients/helm/commands";
-import { helmFailure, leafStrings, redactSecrets } from "../../../../clients/helm/failures";
-import { parseManifests, restartedWorkloads } from "../../../../clients/helm/manifests";
+} from "../../../../src/clients/helm/commands";
+import { helmFailure, leafStrings, redactSecrets } from "../../../../src/clients/helm/failures";
+import { parseManifests, restartedWorkloads } from "../../../../src/clients/helm/manifests";
 import {
   encodeRelease,
   isReleaseUpToDate,
   latestHelmSecret,
   parseHelmRecord,
   helmUnlockPatch,
-} from "../../../../clients/helm/release";
-import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../../../clients/helm/ownership";
-import { parseHelmRelease } from "../../../../clients/helm/helmReleases";
-import { inputs } from "../../../../contract/resources/seed";
-import { withFirstValues } from "../../../../provider/resources/seed/state";
-import type { Inputs } from "../../../../provider/resources/seed/state";
+} from "../../../../src/clients/helm/release";
+import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../../../src/clients/helm/ownership";
+import { parseHelmRelease } from "../../../../src/clients/helm/helmReleases";
+import { inputs } from "../../../../src/contract/resources/seed";
+import { withFirstValues } from "../../../../src/provider/resources/seed/state";
+import type { Inputs } from "../../../../src/provider/resources/seed/state";
 
 const RECORD = {
   name: "demo",

@@ -2,12 +2,12 @@
 import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { SeedChart } from "../../../../contract/gitops";
-import { helmShowChartArgs } from "../../../../clients/helm/commands";
-import { HelmRunner, writeHelmLogin } from "../../../../clients/helm/helm";
-import { seedHelmCommand } from "../../../../provider/resources/seed/apply";
-import { seedChart } from "../../../../provider/resources/seed/state";
-import { inputs } from "../../../../contract/resources/seed";
+import type { SeedChart } from "../../../../src/contract/gitops";
+import { helmShowChartArgs } from "../../../../src/clients/helm/commands";
+import { HelmRunner, writeHelmLogin } from "../../../../src/clients/helm/helm";
+import { seedHelmCommand } from "../../../../src/provider/resources/seed/apply";
+import { seedChart } from "../../../../src/provider/resources/seed/state";
+import { inputs } from "../../../../src/contract/resources/seed";
 import { contextOf } from "../../provider/context";
 
 const LOGIN = { username: "ops", password: "a:b" };

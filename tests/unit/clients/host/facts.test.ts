@@ -1,4 +1,4 @@
-import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../src/clients/host/facts/hostFacts";
 
 const lines = [
   "machine-id\t0123456789abcdef0123456789abcdef",

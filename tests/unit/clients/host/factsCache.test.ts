@@ -1,9 +1,9 @@
 /** If probes overlap, the cache keeps the facts that were read last. */
-import { ProviderError } from "../../../../base/errors";
-import { FactsCache } from "../../../../clients/host/facts/cache";
-import type { ProbeTimestamp } from "../../../../clients/host/facts/cache";
-import { SshTransport } from "../../../../clients/ssh/transport";
-import { Wait } from "../../../../base/wait";
+import { ProviderError } from "../../../../src/base/errors";
+import { FactsCache } from "../../../../src/clients/host/facts/cache";
+import type { ProbeTimestamp } from "../../../../src/clients/host/facts/cache";
+import { SshTransport } from "../../../../src/clients/ssh/transport";
+import { Wait } from "../../../../src/base/wait";
 
 interface Facts extends ProbeTimestamp {
   name: string;

@@ -1,6 +1,6 @@
 /** VMs of one pass that ask a host for directories need few runs, independent of their number. */
-import { HostPathChecker } from "../../../../clients/host/faults";
-import type { Call } from "../../../../clients/host/operation";
+import { HostPathChecker } from "../../../../src/clients/host/faults";
+import type { Call } from "../../../../src/clients/host/operation";
 
 const call = (signal = new AbortController().signal): Call => ({
   urn: "",

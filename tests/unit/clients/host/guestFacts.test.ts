@@ -1,6 +1,6 @@
 /** The parser of a guest's probe: an incomplete answer is an error that names the missing fact. */
-import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
-import { parseEtcdPeers } from "../../../../clients/host/facts/k0sFacts";
+import { parseGuestFacts } from "../../../../src/clients/host/facts/guestFacts";
+import { parseEtcdPeers } from "../../../../src/clients/host/facts/k0sFacts";
 
 const SYSTEM = `/nix/store/${"0".repeat(32)}-system`;
 const LINES = [

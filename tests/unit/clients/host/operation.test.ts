@@ -1,8 +1,8 @@
 /** Re-attachment to an operation after a lost connection, and the limits of a silent operation. */
-import { ProviderError } from "../../../../base/errors";
-import { runScriptOperation } from "../../../../clients/host/operation";
-import type { ScriptOperation } from "../../../../clients/host/operation";
-import type { ScriptRun, ScriptStage } from "../../../../clients/ssh/exec";
+import { ProviderError } from "../../../../src/base/errors";
+import { runScriptOperation } from "../../../../src/clients/host/operation";
+import type { ScriptOperation } from "../../../../src/clients/host/operation";
+import type { ScriptRun, ScriptStage } from "../../../../src/clients/ssh/exec";
 
 const WAIT_SECONDS = 3_600;
 const WORK_SECONDS = 10;

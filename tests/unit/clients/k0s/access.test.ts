@@ -1,12 +1,12 @@
 /** The cluster seen through its controllers: what is read how often, and through whom. */
 import { X509Certificate } from "node:crypto";
-import { ClusterClient } from "../../../../clients/k0s/access";
-import { clusterConfigSchema } from "../../../../contract/resources/config";
-import type { K0sFacts } from "../../../../clients/k0s/k0sGuest";
-import type { KubeApi } from "../../../../clients/kube/client";
-import { countEtcdVoters } from "../../../../clients/k0s/members";
-import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
-import type { State } from "../../../../provider/resources/k0sNode/state";
+import { ClusterClient } from "../../../../src/clients/k0s/access";
+import { clusterConfigSchema } from "../../../../src/contract/resources/config";
+import type { K0sFacts } from "../../../../src/clients/k0s/k0sGuest";
+import type { KubeApi } from "../../../../src/clients/kube/client";
+import { countEtcdVoters } from "../../../../src/clients/k0s/members";
+import { k0sNodeResource } from "../../../../src/provider/resources/k0sNode";
+import type { State } from "../../../../src/provider/resources/k0sNode/state";
 import { CA as OTHER_CA } from "../../../scripts/fakeK0s";
 import { contextOf } from "../../provider/context";
 import { identity, startApiServer } from "../kube/apiServer";

@@ -1,10 +1,10 @@
 /** The members of the site and others, by what the cluster lists: their names, roles and votes. */
-import { clusterConfigSchema } from "../../../../contract/resources/config";
-import { gateAll } from "../../../../provider/rollout/gate";
-import { countEtcdVoters } from "../../../../clients/k0s/members";
-import { listedMembers } from "../../../../clients/k0s/observed";
-import type { K0sState } from "../../../../clients/k0s/observed";
-import { leaveCluster } from "../../../../provider/resources/k0sNode/leave";
+import { clusterConfigSchema } from "../../../../src/contract/resources/config";
+import { gateAll } from "../../../../src/provider/rollout/gate";
+import { countEtcdVoters } from "../../../../src/clients/k0s/members";
+import { listedMembers } from "../../../../src/clients/k0s/observed";
+import type { K0sState } from "../../../../src/clients/k0s/observed";
+import { leaveCluster } from "../../../../src/provider/resources/k0sNode/leave";
 import { contextOf } from "../../provider/context";
 import {
   ClusterStandIn,

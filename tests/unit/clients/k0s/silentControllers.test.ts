@@ -1,22 +1,22 @@
 /** How often a preview tries to log in to controllers that do not run or do not answer. */
 import { PassThrough } from "node:stream";
-import { Client } from "../../../../clients/ssh/client";
-import { ProviderError } from "../../../../base/errors";
-import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../../../clients/host/facts/hostFacts";
-import { GuestLogin } from "../../../../clients/host/guestLogin";
-import type { HostClient } from "../../../../clients/host/host";
-import { HostPool } from "../../../../provider/lifecycle/pool";
-import { localConfigSchema } from "../../../../base/configSchema";
-import { login } from "../../../../clients/ssh/connection";
-import { Wait, within } from "../../../../base/wait";
-import type { Context } from "../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
+import { Client } from "../../../../src/clients/ssh/client";
+import { ProviderError } from "../../../../src/base/errors";
+import { parseHostFacts } from "../../../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../src/clients/host/facts/hostFacts";
+import { GuestLogin } from "../../../../src/clients/host/guestLogin";
+import type { HostClient } from "../../../../src/clients/host/host";
+import { HostPool } from "../../../../src/provider/lifecycle/pool";
+import { localConfigSchema } from "../../../../src/base/configSchema";
+import { login } from "../../../../src/clients/ssh/connection";
+import { Wait, within } from "../../../../src/base/wait";
+import type { Context } from "../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../src/provider/resources/k0sNode";
 import { vmsFacts } from "../../../grpc/vmFacts";
 import { contextOf } from "../../provider/context";
 import { wantedOf } from "../../provider/clusterStandIns";
 
-jest.mock("../../../../clients/ssh/connection");
+jest.mock("../../../../src/clients/ssh/connection");
 
 const hostKey = "ssh-ed25519 AAAA";
 const members = {

@@ -3,7 +3,7 @@ import { documented } from "../../../troubleshooting";
 import { contextOf } from "../../provider/context";
 import { RUNNING } from "../../provider/resources/k0sCluster/clusterViews";
 import { GuestStandIn } from "../../provider/clusterStandIns";
-import { findLiveController } from "../../../../clients/k0s/identity";
+import { findLiveController } from "../../../../src/clients/k0s/identity";
 
 const STARTING = { ...RUNNING, isApiReady: false };
 const call = contextOf("urn");

@@ -1,10 +1,10 @@
 /** A process that only reads does not wait for a login to a controller before it asks the API. */
 import { X509Certificate } from "node:crypto";
-import { NoAnswerCache } from "../../../../base/silences";
-import { ClusterClient } from "../../../../clients/k0s/access";
-import { ADMIN_GRANT } from "../../../../clients/k0s/adminAccount";
-import { makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
-import { clusterConfigSchema } from "../../../../contract/resources/config";
+import { NoAnswerCache } from "../../../../src/base/silences";
+import { ClusterClient } from "../../../../src/clients/k0s/access";
+import { ADMIN_GRANT } from "../../../../src/clients/k0s/adminAccount";
+import { makeKubeconfig } from "../../../../src/clients/k0s/kubeconfig";
+import { clusterConfigSchema } from "../../../../src/contract/resources/config";
 import { CA as OTHER_CA } from "../../../scripts/fakeK0s";
 import { EMPTY, GuestStandIn } from "../../provider/clusterStandIns";
 import { contextOf } from "../../provider/context";

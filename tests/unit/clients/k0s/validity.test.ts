@@ -1,11 +1,11 @@
 /** A certificate that was signed while a clock was ahead is not valid yet. */
 import { X509Certificate } from "node:crypto";
-import { parseGuestFacts } from "../../../../clients/host/facts/guestFacts";
-import { parseK0sFacts } from "../../../../clients/host/facts/k0sFacts";
-import type { K0sFacts } from "../../../../clients/host/facts/k0sFacts";
-import { hasApiIdentity } from "../../../../clients/k0s/identity";
-import { K0sGuest } from "../../../../clients/k0s/k0sGuest";
-import { kubeconfigStatus, makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
+import { parseGuestFacts } from "../../../../src/clients/host/facts/guestFacts";
+import { parseK0sFacts } from "../../../../src/clients/host/facts/k0sFacts";
+import type { K0sFacts } from "../../../../src/clients/host/facts/k0sFacts";
+import { hasApiIdentity } from "../../../../src/clients/k0s/identity";
+import { K0sGuest } from "../../../../src/clients/k0s/k0sGuest";
+import { kubeconfigStatus, makeKubeconfig } from "../../../../src/clients/k0s/kubeconfig";
 import { CA, CA_FINGERPRINT } from "../../../scripts/fakeK0s";
 import { contextOf } from "../../provider/context";
 import { guestFacts } from "../../../grpc/vmFacts";

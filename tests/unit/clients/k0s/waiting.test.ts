@@ -1,6 +1,6 @@
 /** Waits for a state of the cluster, on a machine that sleeps in the meantime. */
-import type { K0sState } from "../../../../clients/k0s/observed";
-import { awaitClusterState } from "../../../../clients/k0s/waiting";
+import type { K0sState } from "../../../../src/clients/k0s/observed";
+import { awaitClusterState } from "../../../../src/clients/k0s/waiting";
 import { contextOf } from "../../provider/context";
 import { node, observedOf } from "../../provider/clusterStandIns";
 

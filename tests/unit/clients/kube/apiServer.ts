@@ -11,7 +11,7 @@ import { Readable } from "node:stream";
 import type { Duplex } from "node:stream";
 import { TLSSocket } from "node:tls";
 import { gzipSync } from "node:zlib";
-import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../src/clients/kube/connection";
 
 const fixture = (file: string): string =>
   readFileSync(resolve(__dirname, "..", "..", "..", "fixtures", "api", file), "utf8");

@@ -1,16 +1,16 @@
 /** The client against real HTTPS servers: certificates, controllers that are down, limits. */
 import { Duplex } from "node:stream";
-import { ApiConnection } from "../../../../clients/kube/connection";
-import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
-import { KubeClient } from "../../../../clients/kube/client";
-import { KubeApiFailover } from "../../../../clients/kube/controllers";
+import { ApiConnection } from "../../../../src/clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../src/clients/kube/connection";
+import { KubeClient } from "../../../../src/clients/kube/client";
+import { KubeApiFailover } from "../../../../src/clients/kube/controllers";
 import {
   isMultiplePdbError,
   isConflict,
   isTooManyRequests,
-} from "../../../../clients/kube/failure";
-import { listEtcdMembers } from "../../../../clients/kube/lists";
-import type { Limits } from "../../../../base/wait";
+} from "../../../../src/clients/kube/failure";
+import { listEtcdMembers } from "../../../../src/clients/kube/lists";
+import type { Limits } from "../../../../src/base/wait";
 import { identity, startApiServer } from "./apiServer";
 import type { ApiServer } from "./apiServer";
 import { pod } from "../../provider/clusterStandIns";

@@ -1,10 +1,10 @@
 /** The API of a cluster in memory: objects by path, merge patches, applies, lists by label. */
-import type { HttpAnswer, KubeApiRequest } from "../../../../clients/kube/connection";
-import { parseKubeApiError } from "../../../../clients/kube/failure";
-import type { ImagePull } from "../../../../clients/kube/imagePulls";
-import { KubeRestClient } from "../../../../clients/kube/objectClient";
-import type { ObjectApi } from "../../../../clients/kube/objectClient";
-import type { Limits } from "../../../../base/wait";
+import type { HttpAnswer, KubeApiRequest } from "../../../../src/clients/kube/connection";
+import { parseKubeApiError } from "../../../../src/clients/kube/failure";
+import type { ImagePull } from "../../../../src/clients/kube/imagePulls";
+import { KubeRestClient } from "../../../../src/clients/kube/objectClient";
+import type { ObjectApi } from "../../../../src/clients/kube/objectClient";
+import type { Limits } from "../../../../src/base/wait";
 import { identity } from "./apiServer";
 
 export class FakeApi {

@@ -1,7 +1,7 @@
 /** Which containers count as waiting for a pull, from pods and events as a kubelet writes them. */
-import { ImagePullWatcher } from "../../../../clients/kube/imagePulls";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import type { KubeObject, ListQuery } from "../../../../clients/kube/objectClient";
+import { ImagePullWatcher } from "../../../../src/clients/kube/imagePulls";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import type { KubeObject, ListQuery } from "../../../../src/clients/kube/objectClient";
 import { contextOf } from "../../provider/context";
 
 interface PodEvent {

@@ -9,7 +9,7 @@ import type { Socket } from "node:net";
 import { connect } from "node:net";
 import { resolve } from "node:path";
 import type { Duplex } from "node:stream";
-import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../src/clients/kube/connection";
 
 const fixture = (file: string): string =>
   readFileSync(resolve(__dirname, "..", "..", "..", "fixtures", "api", file), "utf8");

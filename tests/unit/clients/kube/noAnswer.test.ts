@@ -1,7 +1,7 @@
 /** If no controller answers, the remedy depends on why. */
-import { ProviderError } from "../../../../base/errors";
-import { LiveObjectInventory } from "../../../../clients/helm/inventory";
-import { ApiFailure, noControllerError } from "../../../../clients/kube/failure";
+import { ProviderError } from "../../../../src/base/errors";
+import { LiveObjectInventory } from "../../../../src/clients/helm/inventory";
+import { ApiFailure, noControllerError } from "../../../../src/clients/kube/failure";
 
 const remedyOf = (...errors: unknown[]) => noControllerError("prod", ["c1: closed"], errors).remedy;
 

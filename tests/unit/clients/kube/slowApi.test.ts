@@ -1,11 +1,11 @@
 /** Large lists, slow links and a slow API, with a real HTTPS server and a simulated clock. */
 import { Duplex, PassThrough } from "node:stream";
-import { NoAnswerCache } from "../../../../base/silences";
-import { ApiConnection } from "../../../../clients/kube/connection";
-import type { KubeApiEndpoint } from "../../../../clients/kube/connection";
-import { KubeApiFailover } from "../../../../clients/kube/controllers";
-import { KubeRestClient } from "../../../../clients/kube/objectClient";
-import { requireApiReady, waitThroughApiPause } from "../../../../clients/kube/readyz";
+import { NoAnswerCache } from "../../../../src/base/silences";
+import { ApiConnection } from "../../../../src/clients/kube/connection";
+import type { KubeApiEndpoint } from "../../../../src/clients/kube/connection";
+import { KubeApiFailover } from "../../../../src/clients/kube/controllers";
+import { KubeRestClient } from "../../../../src/clients/kube/objectClient";
+import { requireApiReady, waitThroughApiPause } from "../../../../src/clients/kube/readyz";
 import { identity, startApiServer } from "./apiServer";
 import type { ApiServer } from "./apiServer";
 

@@ -1,5 +1,5 @@
 /** YAML streams, such as the manifests of Flux and of charts. */
-import { parseYamlStream } from "../../../../clients/kube/yamlDocuments";
+import { parseYamlStream } from "../../../../src/clients/kube/yamlDocuments";
 
 test("reads all documents, and other work continues in the meantime", async () => {
   const order: string[] = [];

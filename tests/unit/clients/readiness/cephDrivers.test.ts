@@ -1,6 +1,6 @@
 /** The gate of Ceph's CSI drivers, with the objects that Rook and ceph-csi-operator make. */
 import { FakeSeeds, RECORDED } from "../../provider/resources/seed/fakeSeeds";
-import { cephDriversGate } from "../../../../clients/readiness/cephDrivers";
+import { cephDriversGate } from "../../../../src/clients/readiness/cephDrivers";
 import { contextOf } from "../../provider/context";
 
 const RBD = "rook.rbd.csi.ceph.com";

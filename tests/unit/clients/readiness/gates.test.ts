@@ -1,19 +1,19 @@
 /** Gates on objects as the API shows them, and what a gate says when it stays closed. */
-import { ApiFailure } from "../../../../clients/kube/failure";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import type { KubeObject, ObjectApi } from "../../../../clients/kube/objectClient";
-import { PodWaitLimit } from "../../../../clients/kube/podWaitLimit";
-import { ProviderError } from "../../../../base/errors";
-import { awaitGates } from "../../../../clients/readiness/gate";
-import type { Gate } from "../../../../clients/readiness/gate";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import type { KubeObject, ObjectApi } from "../../../../src/clients/kube/objectClient";
+import { PodWaitLimit } from "../../../../src/clients/kube/podWaitLimit";
+import { ProviderError } from "../../../../src/base/errors";
+import { awaitGates } from "../../../../src/clients/readiness/gate";
+import type { Gate } from "../../../../src/clients/readiness/gate";
 import {
   cephGate,
   crdEstablishedGate,
   storageClassGate,
   nodesReadyGate,
-} from "../../../../clients/readiness/platform";
-import { explainNotReady } from "../../../../clients/readiness/reasons";
-import { whyWorkloadNotReady, workloadGate } from "../../../../clients/readiness/workloads";
+} from "../../../../src/clients/readiness/platform";
+import { explainNotReady } from "../../../../src/clients/readiness/reasons";
+import { whyWorkloadNotReady, workloadGate } from "../../../../src/clients/readiness/workloads";
 import { contextOf } from "../../provider/context";
 
 /** Path -> what the API has there. */

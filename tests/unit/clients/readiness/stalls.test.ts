@@ -1,5 +1,5 @@
 /** An old lease is a suspicion, and only one that stays as it is shows a stalled program. */
-import { findStalledPrograms } from "../../../../clients/readiness/stalls";
+import { findStalledPrograms } from "../../../../src/clients/readiness/stalls";
 import { clusterWith } from "../apps/objects";
 
 const LEASES = "/apis/coordination.k8s.io/v1/leases";

@@ -1,14 +1,14 @@
 /** A wait ends early only for a pod that it needs, and whose failure waiting cannot cure. */
-import { errorText } from "../../../../base/errors";
-import { findHeldObjects } from "../../../../clients/apps/held";
-import { fluxObjectSchema } from "../../../../clients/flux/fluxObjects";
-import { indexFluxObjects } from "../../../../clients/flux/view";
-import { awaitClusterState } from "../../../../clients/k0s/waiting";
-import { ImagePullWatcher } from "../../../../clients/kube/imagePulls";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import { PodWaitLimit } from "../../../../clients/kube/podWaitLimit";
-import { awaitGates } from "../../../../clients/readiness/gate";
-import { workloadGate } from "../../../../clients/readiness/workloads";
+import { errorText } from "../../../../src/base/errors";
+import { findHeldObjects } from "../../../../src/clients/apps/held";
+import { fluxObjectSchema } from "../../../../src/clients/flux/fluxObjects";
+import { indexFluxObjects } from "../../../../src/clients/flux/view";
+import { awaitClusterState } from "../../../../src/clients/k0s/waiting";
+import { ImagePullWatcher } from "../../../../src/clients/kube/imagePulls";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import { PodWaitLimit } from "../../../../src/clients/kube/podWaitLimit";
+import { awaitGates } from "../../../../src/clients/readiness/gate";
+import { workloadGate } from "../../../../src/clients/readiness/workloads";
 import { contextOf } from "../../provider/context";
 import { PODS, clusterWith } from "../apps/objects";
 import { WAITING, waitingPod, webWithImage } from "../apps/stuckPods";

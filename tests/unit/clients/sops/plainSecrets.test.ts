@@ -1,5 +1,5 @@
 /** Which files `.sops.yaml` covers, and what counts as a Secret in plain text. */
-import { SopsCoverage } from "../../../../clients/sops/plainSecrets";
+import { SopsCoverage } from "../../../../src/clients/sops/plainSecrets";
 
 const ENC = '"ENC[AES256_GCM,data:a,type:str]"';
 const secret = (values: string): string => `kind: Secret\nstringData: { ${values} }\n`;

@@ -1,7 +1,7 @@
 /** What an error of a login means. */
-import { HOST_ADVICE, loginError } from "../../../../clients/ssh/loginErrors";
-import { parseSshLoginLog } from "../../../../clients/ssh/loginLog";
-import { loginShellError } from "../../../../clients/ssh/shellErrors";
+import { HOST_ADVICE, loginError } from "../../../../src/clients/ssh/loginErrors";
+import { parseSshLoginLog } from "../../../../src/clients/ssh/loginLog";
+import { loginShellError } from "../../../../src/clients/ssh/shellErrors";
 
 const hop = { user: "root", hostKey: "ssh-ed25519 AAAA" };
 const KEYS = { skipped: ["/id has a passphrase"], count: 7, usesAgent: false };

@@ -5,7 +5,7 @@ import {
   encodeScriptParameters,
   encodeScriptStdin,
   assembleScript,
-} from "../../../../clients/ssh/script";
+} from "../../../../src/clients/ssh/script";
 
 const nonce = "n0nce";
 

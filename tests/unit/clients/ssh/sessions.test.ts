@@ -1,6 +1,6 @@
 /** How runs share the SSH sessions of a machine. */
-import { SshTransport } from "../../../../clients/ssh/transport";
-import { Wait } from "../../../../base/wait";
+import { SshTransport } from "../../../../src/clients/ssh/transport";
+import { Wait } from "../../../../src/base/wait";
 
 test("a read finds a session while operations use all others, maybe for hours", async () => {
   const transport = new SshTransport("hv1", () => new Promise(() => undefined));

@@ -1,8 +1,8 @@
 /** Copies use OpenSSH with the same pins. Every line that ensures this must remain. */
 import { homedir } from "node:os";
 import * as fc from "fast-check";
-import { localConfigSchema } from "../../../../base/configSchema";
-import { sshConfigFiles } from "../../../../clients/ssh/sshConfig";
+import { localConfigSchema } from "../../../../src/base/configSchema";
+import { sshConfigFiles } from "../../../../src/clients/ssh/sshConfig";
 
 const key = (name: string): string => `ssh-ed25519 ${Buffer.from(name).toString("base64")}`;
 const hop = (address: string, user: string, port = 22) => ({

@@ -2,10 +2,10 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { parseProviderConfig } from "../../../../base/parseConfig";
+import { parseProviderConfig } from "../../../../src/base/parseConfig";
 import { providerHostsJson } from "../../../../components/providerInputs";
-import { checkout } from "../../../../lab/paths";
-import { diffProviderConfig } from "../../../../provider/protocol/configuration";
+import { checkout } from "../../../../dev/lab/paths";
+import { diffProviderConfig } from "../../../../src/provider/protocol/configuration";
 import { parseSite } from "../../../siteFiles";
 
 function configWith(ssh: object): { hosts: string } {

@@ -1,8 +1,8 @@
 /** What `ssh -G` prints is not always valid configuration. */
-import { outputOf } from "../../../../base/process";
-import { effectiveSshSettings } from "../../../../clients/ssh/userConfig";
+import { outputOf } from "../../../../src/base/process";
+import { effectiveSshSettings } from "../../../../src/clients/ssh/userConfig";
 
-jest.mock("../../../../base/process");
+jest.mock("../../../../src/base/process");
 
 test.each([
   // OpenSSH 9.9, for `Compression yes`.

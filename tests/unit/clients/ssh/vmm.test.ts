@@ -1,6 +1,6 @@
 /** What the scripts read from a VMM's command line, with the arguments of microvm.nix's runners. */
 import { execFileSync } from "node:child_process";
-import { assembleScript } from "../../../../clients/ssh/script";
+import { assembleScript } from "../../../../src/clients/ssh/script";
 
 const QEMU = [
   ...["microvm@kq1", "-name", "kq1", "-M", "microvm,accel=kvm:tcg,acpi=on", "-m", "256"],

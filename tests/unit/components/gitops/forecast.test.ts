@@ -1,16 +1,16 @@
 /** When the program asks the cluster for a forecast, and what it does without an answer. */
 import * as pulumi from "@pulumi/pulumi";
-import { SecretValue, revealSecrets } from "../../../../base/wire";
+import { SecretValue, revealSecrets } from "../../../../src/base/wire";
 import { fluxForecaster } from "../../../../components/gitops/forecast";
 import { Provider } from "../../../../components/resources";
-import { ASK_CLUSTER_TOKEN } from "../../../../contract/askCluster";
-import { PROGRAMS } from "../../../../gitops/tree/commands";
+import { ASK_CLUSTER_TOKEN } from "../../../../src/contract/askCluster";
+import { PROGRAMS } from "../../../../src/gitops/tree/commands";
 import {
   CLUSTER_SECRETS,
   SETTINGS_MAP,
   rootKustomization,
-} from "../../../../gitops/tree/pulumiObjects";
-import { proxyKubeDryRun } from "../../../../provider/protocol/askCluster";
+} from "../../../../src/gitops/tree/pulumiObjects";
+import { proxyKubeDryRun } from "../../../../src/provider/protocol/askCluster";
 
 const SAME = { commit: "c", path: "prod", region: "east", token: "t", status: "seeded" };
 

@@ -1,7 +1,7 @@
 /** Secrets of the stack are checked before any resource is registered. */
 import * as pulumi from "@pulumi/pulumi";
 import { readSiteGitOps } from "../../../../components/gitops/siteGitOps";
-import type { GitOpsModel } from "../../../../site/gitops/model";
+import type { GitOpsModel } from "../../../../src/site/gitops/model";
 
 const chart = { repository: "https://charts", name: "gitea", version: "12.4.0" };
 const release = { chart, namespace: "gitea", releaseName: "gitea", values: {} };

@@ -1,10 +1,10 @@
 /** What a reviewer sees of a changed object. */
-import { poolOf } from "../../../../contract/loadBalancer";
-import { explainPoolOrder, fieldDifferences } from "../../../../gitops/forecast/details";
-import { fluxIgnoredPaths } from "../../../../gitops/forecast/ignored";
-import { parseGoYaml } from "../../../../gitops/tree/goYaml";
-import { helmMerge } from "../../../../gitops/tree/json";
-import type { Json, JsonMap } from "../../../../gitops/tree/json";
+import { poolOf } from "../../../../src/contract/loadBalancer";
+import { explainPoolOrder, fieldDifferences } from "../../../../src/gitops/forecast/details";
+import { fluxIgnoredPaths } from "../../../../src/gitops/forecast/ignored";
+import { parseGoYaml } from "../../../../src/gitops/tree/goYaml";
+import { helmMerge } from "../../../../src/gitops/tree/json";
+import type { Json, JsonMap } from "../../../../src/gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import {
   Cluster,

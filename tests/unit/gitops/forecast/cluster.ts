@@ -5,28 +5,28 @@
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { encodeRelease } from "../../../../clients/helm/release";
-import { ApiFailure } from "../../../../clients/kube/failure";
-import type { KubeRequestSender } from "../../../../clients/kube/objectClient";
-import { fluxPlanLines } from "../../../../contract/fluxPlanText";
-import { forecast } from "../../../../gitops/forecast/forecast";
-import type { FluxForecast } from "../../../../gitops/forecast/forecast";
+import { encodeRelease } from "../../../../src/clients/helm/release";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
+import type { KubeRequestSender } from "../../../../src/clients/kube/objectClient";
+import { fluxPlanLines } from "../../../../src/contract/fluxPlanText";
+import { forecast } from "../../../../src/gitops/forecast/forecast";
+import type { FluxForecast } from "../../../../src/gitops/forecast/forecast";
 import {
   PVC_KIND,
   HELM_RELEASE,
   KUSTOMIZATION,
   KUSTOMIZE,
   KUSTOMIZE_CONTROLLER,
-} from "../../../../gitops/forecast/inventory";
-import type { KubeKind } from "../../../../gitops/forecast/inventory";
-import type { GitDelivery, FluxTreeReading } from "../../../../gitops/forecast/versions";
-import type { Build } from "../../../../gitops/tree/build";
-import type { CommandRunner } from "../../../../gitops/tree/commands";
-import { helmMerge, textAt } from "../../../../gitops/tree/json";
-import type { JsonMap } from "../../../../gitops/tree/json";
-import { asTreeObject } from "../../../../gitops/forecast/versions";
-import { kubeKey, labelOf } from "../../../../gitops/tree/objects";
-import { withTree } from "../../../../gitops/tree/tree";
+} from "../../../../src/gitops/forecast/inventory";
+import type { KubeKind } from "../../../../src/gitops/forecast/inventory";
+import type { GitDelivery, FluxTreeReading } from "../../../../src/gitops/forecast/versions";
+import type { Build } from "../../../../src/gitops/tree/build";
+import type { CommandRunner } from "../../../../src/gitops/tree/commands";
+import { helmMerge, textAt } from "../../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
+import { asTreeObject } from "../../../../src/gitops/forecast/versions";
+import { kubeKey, labelOf } from "../../../../src/gitops/tree/objects";
+import { withTree } from "../../../../src/gitops/tree/tree";
 import { simplePrograms, treeOf } from "../simpleTree";
 
 export function object({ apiVersion, kind }: KubeKind, name: string, more: JsonMap = {}): JsonMap {

@@ -1,11 +1,11 @@
 /** Encrypted files that were edited without sops. tests/kube has a file with the real sops. */
 import { readFileSync } from "node:fs";
 import { stringify } from "yaml";
-import { CommandError, MissingProgram, PROGRAMS } from "../../../../gitops/tree/commands";
-import type { CommandRunner } from "../../../../gitops/tree/commands";
-import { parseGoYaml } from "../../../../gitops/tree/goYaml";
-import { mapAt } from "../../../../gitops/tree/json";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { CommandError, MissingProgram, PROGRAMS } from "../../../../src/gitops/tree/commands";
+import type { CommandRunner } from "../../../../src/gitops/tree/commands";
+import { parseGoYaml } from "../../../../src/gitops/tree/goYaml";
+import { mapAt } from "../../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { documented } from "../../../troubleshooting";
 import { removeTrees } from "../simpleTree";
 import { forecastOf, kustomization, secret } from "./cluster";

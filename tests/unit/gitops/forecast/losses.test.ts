@@ -1,7 +1,7 @@
 /** Which data a commit deletes, whether it stays, and which deletions are accidents. */
-import { KUSTOMIZE, NAMESPACE_KIND, PV_KIND } from "../../../../gitops/forecast/inventory";
-import { helmMerge } from "../../../../gitops/tree/json";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { KUSTOMIZE, NAMESPACE_KIND, PV_KIND } from "../../../../src/gitops/forecast/inventory";
+import { helmMerge } from "../../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import {
   Cluster,

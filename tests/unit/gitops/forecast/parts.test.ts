@@ -1,11 +1,11 @@
 /** Releases, inventories and earlier commits, as the forecast reads them. */
 import { execFileSync } from "node:child_process";
-import { fluxInventory } from "../../../../gitops/forecast/inventory";
-import { helmReleaseChanges, whyHelmReinstalls } from "../../../../gitops/forecast/releases";
-import type { GitRelease } from "../../../../gitops/forecast/releases";
-import { GitCheckout } from "../../../../gitops/tree/checkout";
-import { runCommand } from "../../../../gitops/tree/commands";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { fluxInventory } from "../../../../src/gitops/forecast/inventory";
+import { helmReleaseChanges, whyHelmReinstalls } from "../../../../src/gitops/forecast/releases";
+import type { GitRelease } from "../../../../src/gitops/forecast/releases";
+import { GitCheckout } from "../../../../src/gitops/tree/checkout";
+import { runCommand } from "../../../../src/gitops/tree/commands";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { removeTrees, treeOf } from "../simpleTree";
 
 afterAll(removeTrees);

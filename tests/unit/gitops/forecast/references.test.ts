@@ -1,7 +1,7 @@
 /** References that lead nowhere, in a preview and in `validate`. */
-import { forecast } from "../../../../gitops/forecast/forecast";
-import { loadGitOps } from "../../../../gitops/readGitOps";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { forecast } from "../../../../src/gitops/forecast/forecast";
+import { loadGitOps } from "../../../../src/gitops/readGitOps";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { saidAbout } from "../layouts";
 import { removeTrees, simplePrograms } from "../simpleTree";
 import { Cluster, SOURCES, forecastOf, kustomization, map, object, release } from "./cluster";

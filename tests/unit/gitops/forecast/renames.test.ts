@@ -1,8 +1,8 @@
 /** Which new PVC gets which data. tests/kube/renames.test.ts lets the real Flux do it. */
-import { RENAMED_FROM, START_EMPTY } from "../../../../contract/renames";
-import { NAMESPACE_KIND, PV_KIND } from "../../../../gitops/forecast/inventory";
-import { helmMerge } from "../../../../gitops/tree/json";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { RENAMED_FROM, START_EMPTY } from "../../../../src/pvcs/contract/renames";
+import { NAMESPACE_KIND, PV_KIND } from "../../../../src/gitops/forecast/inventory";
+import { helmMerge } from "../../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import { claim, forecastOf, kustomization, map, release, workload } from "./cluster";
 import type { Setting } from "./cluster";

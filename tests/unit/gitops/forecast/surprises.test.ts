@@ -1,5 +1,5 @@
 /** Commits that Flux cannot apply. */
-import { ApiFailure } from "../../../../clients/kube/failure";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
 import { removeTrees } from "../simpleTree";
 import { forecastOf, kustomization, map, object } from "./cluster";
 

@@ -1,8 +1,8 @@
 /** Commits that meet objects which are being deleted already. */
-import { ApiFailure } from "../../../../clients/kube/failure";
-import { NAMESPACE_KIND, PV_KIND } from "../../../../gitops/forecast/inventory";
-import { helmMerge } from "../../../../gitops/tree/json";
-import type { JsonMap } from "../../../../gitops/tree/json";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
+import { NAMESPACE_KIND, PV_KIND } from "../../../../src/gitops/forecast/inventory";
+import { helmMerge } from "../../../../src/gitops/tree/json";
+import type { JsonMap } from "../../../../src/gitops/tree/json";
 import { removeTrees } from "../simpleTree";
 import {
   Cluster,

@@ -1,8 +1,8 @@
 /** Root in a guest cannot lead the provider's SSH connection to another machine. */
 import { spawnSync } from "node:child_process";
-import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../../../clients/ssh/script";
-import type { Parameters } from "../../../../clients/ssh/script";
-import type { HostPool } from "../../../../provider/lifecycle/pool";
+import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../../../src/clients/ssh/script";
+import type { Parameters } from "../../../../src/clients/ssh/script";
+import type { HostPool } from "../../../../src/provider/lifecycle/pool";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../../grpc/scriptedHost";
 import { vmFacts } from "../../../grpc/vmFacts";

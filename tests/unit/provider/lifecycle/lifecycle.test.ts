@@ -1,15 +1,15 @@
 /** How lifecycle.ts treats a resource, shown with one that exists only in memory. */
 import { z } from "zod";
-import { HostPool } from "../../../../provider/lifecycle/pool";
-import { ProviderError } from "../../../../base/errors";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { localConfigSchema } from "../../../../base/configSchema";
-import { silentLog } from "../../../../base/log";
+import { HostPool } from "../../../../src/provider/lifecycle/pool";
+import { ProviderError } from "../../../../src/base/errors";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { localConfigSchema } from "../../../../src/base/configSchema";
+import { silentLog } from "../../../../src/base/log";
 import type {
   ResourceHandler,
   Context,
   ResourceDefinition,
-} from "../../../../provider/lifecycle/resource";
+} from "../../../../src/provider/lifecycle/resource";
 import { contextOf } from "../context";
 
 const inputs = z.object({ host: z.string(), size: z.number(), note: z.string().default("") });

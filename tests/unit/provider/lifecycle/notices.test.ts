@@ -3,19 +3,19 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
-import type { ProviderNotice } from "../../../../contract/notices";
-import { ProviderError } from "../../../../base/errors";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { silentLog, logWithNoticeFile } from "../../../../base/log";
-import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
-import { nixClosureResource } from "../../../../provider/resources/nixClosure";
-import { inputs, outputs } from "../../../../contract/resources/microVm";
-import { planVmChange } from "../../../../provider/resources/vm/decision";
-import { planSystemChange } from "../../../../provider/resources/nixosSystem/explain";
+import type { ProviderNotice } from "../../../../src/contract/notices";
+import { ProviderError } from "../../../../src/base/errors";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { silentLog, logWithNoticeFile } from "../../../../src/base/log";
+import type { ResourceDefinition } from "../../../../src/provider/lifecycle/resource";
+import { nixClosureResource } from "../../../../src/provider/resources/nixClosure";
+import { inputs, outputs } from "../../../../src/contract/resources/microVm";
+import { planVmChange } from "../../../../src/provider/resources/vm/decision";
+import { planSystemChange } from "../../../../src/provider/resources/nixosSystem/explain";
 import {
   inputs as systemInputs,
   outputs as systemOutputs,
-} from "../../../../contract/resources/nixosSystem";
+} from "../../../../src/contract/resources/nixosSystem";
 import { contextOf } from "../context";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

@@ -1,7 +1,7 @@
 /** The pure part of a resource for any state: no change if and only if everything is as wanted. */
 import * as fc from "fast-check";
-import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
-import { toPropertyMap } from "../../../../base/wire";
+import { RESOURCES_BY_TOKEN } from "../../../../src/provider/resources";
+import { toPropertyMap } from "../../../../src/base/wire";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 const runner = fc.constantFrom(path("a"), path("b"));

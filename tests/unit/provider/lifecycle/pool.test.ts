@@ -2,9 +2,9 @@
  * Each host receives one copy at a time, because closures share paths. Copies to several hosts run
  * in parallel.
  */
-import { localConfigSchema } from "../../../../base/configSchema";
-import { HostPool } from "../../../../provider/lifecycle/pool";
-import { Wait } from "../../../../base/wait";
+import { localConfigSchema } from "../../../../src/base/configSchema";
+import { HostPool } from "../../../../src/provider/lifecycle/pool";
+import { Wait } from "../../../../src/base/wait";
 
 test("one copy at a time runs to a host, and copies to several hosts run in parallel", async () => {
   const hop = { address: "192.0.2.1", user: "root", hostKey: "ssh-ed25519 AAAA" };

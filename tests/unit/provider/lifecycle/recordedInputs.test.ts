@@ -2,12 +2,12 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
-import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
-import { SecretValue, toPropertyMap } from "../../../../base/wire";
-import type { WireMap } from "../../../../base/wire";
-import { RecordedInputsParser } from "../../../../provider/lifecycle/resourceValues";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { RESOURCES_BY_TOKEN } from "../../../../src/provider/resources";
+import type { ResourceDefinition } from "../../../../src/provider/lifecycle/resource";
+import { SecretValue, toPropertyMap } from "../../../../src/base/wire";
+import type { WireMap } from "../../../../src/base/wire";
+import { RecordedInputsParser } from "../../../../src/provider/lifecycle/resourceValues";
 import { contextOf } from "../context";
 
 const inputs = z.object({

@@ -1,12 +1,12 @@
 /** Messages that a pass reports once: failures of a whole host, and log lines. */
-import { ProviderError } from "../../../../base/errors";
-import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
-import { ReportedHostFailures } from "../../../../clients/host/failures";
-import { deduplicateLog, silentLog } from "../../../../base/log";
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../base/ownership";
-import { nixClosureResource } from "../../../../provider/resources/nixClosure";
-import { volumeResource } from "../../../../provider/resources/volume";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
+import { ProviderError } from "../../../../src/base/errors";
+import { parseHostFacts } from "../../../../src/clients/host/facts/hostFacts";
+import { ReportedHostFailures } from "../../../../src/clients/host/failures";
+import { deduplicateLog, silentLog } from "../../../../src/base/log";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../src/base/ownership";
+import { nixClosureResource } from "../../../../src/provider/resources/nixClosure";
+import { volumeResource } from "../../../../src/provider/resources/volume";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
 import { contextOf } from "../context";
 
 const LINES = ["hostname\th", "clock\t1", "memory-kib\t1", "disk-free-kib\t1", "probed"];

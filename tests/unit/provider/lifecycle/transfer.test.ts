@@ -1,7 +1,7 @@
 /** Data of any size beside the result of a script, over a real SSH connection. */
 import { PassThrough, Readable, Writable } from "node:stream";
 import { buffer } from "node:stream/consumers";
-import type { HostPool } from "../../../../provider/lifecycle/pool";
+import type { HostPool } from "../../../../src/provider/lifecycle/pool";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";
 import type { ScriptedHost } from "../../../grpc/scriptedHost";
 import { poolOf } from "../context";

@@ -1,11 +1,11 @@
 /** The check of the provider's configuration, for a site with roles and without `cluster`. */
-import { parseProviderConfig } from "../../../../base/parseConfig";
+import { parseProviderConfig } from "../../../../src/base/parseConfig";
 import { providerArgs } from "../../../../components/site";
 import {
   checkProviderConfig,
   diffProviderConfig,
-} from "../../../../provider/protocol/configuration";
-import type { WireMap } from "../../../../base/wire";
+} from "../../../../src/provider/protocol/configuration";
+import type { WireMap } from "../../../../src/base/wire";
 import { parseSite } from "../../../siteFiles";
 import { SITE } from "../../site/cluster/cases";
 

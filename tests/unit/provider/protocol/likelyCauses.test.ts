@@ -1,17 +1,17 @@
 /** After a new address of a host or a new name of the stack, the remedy names that cause. */
-import { ResourceReadFailed, ProviderError } from "../../../../base/errors";
-import { parseHostFacts } from "../../../../clients/host/facts/hostFacts";
-import { withForgetRemedy } from "../../../../provider/lifecycle/closedHosts";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { RegisteredResources } from "../../../../provider/protocol/registeredResources";
-import { UnreadResources } from "../../../../provider/protocol/unreadResources";
-import { refuseClaimedHost } from "../../../../provider/resources/hypervisor/claim";
+import { ResourceReadFailed, ProviderError } from "../../../../src/base/errors";
+import { parseHostFacts } from "../../../../src/clients/host/facts/hostFacts";
+import { withForgetRemedy } from "../../../../src/provider/lifecycle/closedHosts";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { RegisteredResources } from "../../../../src/provider/protocol/registeredResources";
+import { UnreadResources } from "../../../../src/provider/protocol/unreadResources";
+import { refuseClaimedHost } from "../../../../src/provider/resources/hypervisor/tenancy";
 import {
   sharedClaimName,
   makeSharedClaim,
-} from "../../../../provider/resources/hypervisor/hostRecords";
-import { nixClosureResource } from "../../../../provider/resources/nixClosure";
-import { vmReservationSchema } from "../../../../contract/resources/vm";
+} from "../../../../src/provider/resources/hypervisor/hostRecords";
+import { nixClosureResource } from "../../../../src/provider/resources/nixClosure";
+import { vmReservationSchema } from "../../../../src/contract/resources/vm";
 import { contextOf } from "../context";
 
 const machineId = "0".repeat(32);

@@ -4,8 +4,8 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parse, stringify } from "yaml";
-import { makeKubeconfig } from "../../../../clients/k0s/kubeconfig";
-import { removePluginKubeconfigs } from "../../../../provider/protocol/pluginKubeconfigs";
+import { makeKubeconfig } from "../../../../src/clients/k0s/kubeconfig";
+import { removePluginKubeconfigs } from "../../../../src/provider/protocol/pluginKubeconfigs";
 import { CA } from "../../../scripts/fakeK0s";
 
 const FINGERPRINT = new X509Certificate(CA).fingerprint256;

@@ -1,8 +1,8 @@
 import { readdirSync, renameSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { sweepPrivateDirectories } from "../../../../base/privateDirectory";
-import { RegisteredResources } from "../../../../provider/protocol/registeredResources";
+import { sweepPrivateDirectories } from "../../../../src/base/privateDirectory";
+import { RegisteredResources } from "../../../../src/provider/protocol/registeredResources";
 
 const ENGINE = "127.0.0.1:1";
 const urn = "urn:pulumi:lab::site::microvm:index:MicroVm::kc1";

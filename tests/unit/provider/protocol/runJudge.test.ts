@@ -1,16 +1,16 @@
 /** A plain `pulumi up` fails exactly where our `up` does. The cluster is in memory. */
 import { z } from "zod";
-import { localConfigSchema } from "../../../../base/configSchema";
-import { silentLog } from "../../../../base/log";
-import { revealSecrets } from "../../../../base/wire";
-import { ClusterClient } from "../../../../clients/k0s/access";
-import { importMarkedText } from "../../../../contract/commands";
-import { judgeResponseSchema } from "../../../../contract/runJudge";
-import { HostPool } from "../../../../provider/lifecycle/pool";
-import { RunJudge } from "../../../../provider/protocol/runJudge";
+import { localConfigSchema } from "../../../../src/base/configSchema";
+import { silentLog } from "../../../../src/base/log";
+import { revealSecrets } from "../../../../src/base/wire";
+import { ClusterClient } from "../../../../src/clients/k0s/access";
+import { importMarkedText } from "../../../../src/contract/commands";
+import { judgeResponseSchema } from "../../../../src/contract/runJudge";
+import { HostPool } from "../../../../src/provider/lifecycle/pool";
+import { RunJudge } from "../../../../src/provider/protocol/runJudge";
 import { DEPLOYMENTS, PODS, READY, pod, workload } from "../../clients/apps/objects";
 import { WAITING, waitingPod, webWithImage } from "../../clients/apps/stuckPods";
-import { CLAIMS, WEB_APP, healthySite } from "../../operations/ending/site";
+import { CLAIMS, WEB_APP, healthySite } from "../../commands/ending/site";
 
 let site: ReturnType<typeof healthySite>;
 beforeEach(() => {

@@ -1,8 +1,8 @@
 /** The package schema, from which Pulumi makes SDKs of other languages. */
 import { z } from "zod";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../provider/protocol/schema";
-import { volumeResource } from "../../../../provider/resources/volume";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../src/provider/protocol/schema";
+import { volumeResource } from "../../../../src/provider/resources/volume";
 
 const spec = z.looseObject({
   types: z.record(

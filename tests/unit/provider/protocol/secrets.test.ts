@@ -1,12 +1,12 @@
 /** What a resource declares secret is secret on every path, and the schema says so. */
 import { z } from "zod";
-import { InitFailed, PartialFailure } from "../../../../base/errors";
-import { withPulumiLifecycle } from "../../../../provider/lifecycle/lifecycle";
-import { RESOURCES_BY_TOKEN } from "../../../../provider/resources";
-import type { ResourceDefinition } from "../../../../provider/lifecycle/resource";
-import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../provider/protocol/schema";
-import { SecretValue, UNKNOWN_VALUE } from "../../../../base/wire";
-import type { WireValue, WireMap } from "../../../../base/wire";
+import { InitFailed, PartialFailure } from "../../../../src/base/errors";
+import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
+import { RESOURCES_BY_TOKEN } from "../../../../src/provider/resources";
+import type { ResourceDefinition } from "../../../../src/provider/lifecycle/resource";
+import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../src/provider/protocol/schema";
+import { SecretValue, UNKNOWN_VALUE } from "../../../../src/base/wire";
+import type { WireValue, WireMap } from "../../../../src/base/wire";
 import { contextOf } from "../context";
 
 const inputs = z.object({ host: z.string(), size: z.number() });

@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb";
-import { decodeProtobufStruct, encodeProtobufStruct } from "../../../../provider/protocol/struct";
-import { SecretValue, UNKNOWN_VALUE } from "../../../../base/wire";
+import { decodeProtobufStruct, encodeProtobufStruct } from "../../../../src/provider/protocol/struct";
+import { SecretValue, UNKNOWN_VALUE } from "../../../../src/base/wire";
 import { valueMap } from "../values";
 import { anyText } from "../../../anyText";
 

@@ -1,13 +1,13 @@
 /** The addresses of Services leave a node before it stops. */
-import type { ObservedMember } from "../../../../clients/k0s/members";
-import { DRAINED } from "../../../../clients/k0s/observed";
-import type { KubeNode } from "../../../../clients/kube/objects";
-import type { LoadBalancerService } from "../../../../clients/kube/services";
-import { STOPPING } from "../../../../contract/loadBalancer";
-import { moveServiceAddresses } from "../../../../provider/rollout/announcements";
-import { disruptMembers } from "../../../../provider/rollout/disruption";
-import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
-import { drainHost, undrainHost } from "../../../../provider/rollout/hostDrain";
+import type { ObservedMember } from "../../../../src/clients/k0s/members";
+import { DRAINED } from "../../../../src/clients/k0s/observed";
+import type { KubeNode } from "../../../../src/clients/kube/objects";
+import type { LoadBalancerService } from "../../../../src/clients/kube/services";
+import { STOPPING } from "../../../../src/contract/loadBalancer";
+import { moveServiceAddresses } from "../../../../src/provider/rollout/announcements";
+import { disruptMembers } from "../../../../src/provider/rollout/disruption";
+import type { DisruptionEffect } from "../../../../src/provider/rollout/disruption";
+import { drainHost, undrainHost } from "../../../../src/provider/rollout/hostDrain";
 import { ClusterStandIn, EMPTY, GuestStandIn, member, node, observedOf } from "../clusterStandIns";
 import { contextOf } from "../context";
 

@@ -1,8 +1,8 @@
 /** Members that go down for a change: gate, drain, change, Ready, schedulable. */
-import { disruptMembers } from "../../../../provider/rollout/disruption";
-import type { MemberDisruption } from "../../../../provider/rollout/disruption";
-import type { ObservedMember } from "../../../../clients/k0s/members";
-import { pause } from "../../../../base/wait";
+import { disruptMembers } from "../../../../src/provider/rollout/disruption";
+import type { MemberDisruption } from "../../../../src/provider/rollout/disruption";
+import type { ObservedMember } from "../../../../src/clients/k0s/members";
+import { pause } from "../../../../src/base/wait";
 import { contextOf } from "../context";
 import {
   ClusterStandIn,

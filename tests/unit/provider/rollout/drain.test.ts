@@ -1,15 +1,15 @@
 /** Draining a node: which pods go, what holds them, and what is left after a failure. */
 import { setTimeout as sleep } from "node:timers/promises";
-import type { DrainConfig } from "../../../../contract/resources/config";
-import { CORDON_ANNOTATION, cordonAndDrainNode } from "../../../../provider/rollout/drain";
-import type { Drain } from "../../../../provider/rollout/drain";
-import { drainRefusal, podVerdict } from "../../../../provider/rollout/podRules";
-import type { DrainRules } from "../../../../provider/rollout/podRules";
-import type { NodePatch } from "../../../../clients/kube/client";
-import { ApiFailure } from "../../../../clients/kube/failure";
-import { parsePod } from "../../../../clients/kube/objects";
-import type { DisruptionBudget, KubeNode, Pod } from "../../../../clients/kube/objects";
-import { ProviderError } from "../../../../base/errors";
+import type { DrainConfig } from "../../../../src/contract/resources/config";
+import { CORDON_ANNOTATION, cordonAndDrainNode } from "../../../../src/provider/rollout/drain";
+import type { Drain } from "../../../../src/provider/rollout/drain";
+import { drainRefusal, podVerdict } from "../../../../src/provider/rollout/podRules";
+import type { DrainRules } from "../../../../src/provider/rollout/podRules";
+import type { NodePatch } from "../../../../src/clients/kube/client";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
+import { parsePod } from "../../../../src/clients/kube/objects";
+import type { DisruptionBudget, KubeNode, Pod } from "../../../../src/clients/kube/objects";
+import { ProviderError } from "../../../../src/base/errors";
 import { documented } from "../../../troubleshooting";
 import { contextOf } from "../context";
 import { node, pod } from "../clusterStandIns";

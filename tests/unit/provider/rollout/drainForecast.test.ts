@@ -1,8 +1,8 @@
 /** What a preview can tell about a drain: what lasts, and what a drain waits for. */
-import { parseDisruptionBudget, parseNodeTaint, parsePod } from "../../../../clients/kube/objects";
-import type { DisruptionBudget } from "../../../../clients/kube/objects";
-import { forecastDrain } from "../../../../provider/rollout/drainForecast";
-import type { PlannedDrain } from "../../../../provider/rollout/drainForecast";
+import { parseDisruptionBudget, parseNodeTaint, parsePod } from "../../../../src/clients/kube/objects";
+import type { DisruptionBudget } from "../../../../src/clients/kube/objects";
+import { forecastDrain } from "../../../../src/provider/rollout/drainForecast";
+import type { PlannedDrain } from "../../../../src/provider/rollout/drainForecast";
 import { pod } from "../clusterStandIns";
 
 const budget = (more: Partial<DisruptionBudget> = {}): DisruptionBudget => ({

@@ -1,15 +1,15 @@
 /** A restarted worker is back when its pod network and its daemons of Ceph work in this boot. */
 import { z } from "zod";
-import { listedMembers } from "../../../../clients/k0s/observed";
-import { KubeClient } from "../../../../clients/kube/client";
-import { KubeApiFailover } from "../../../../clients/kube/controllers";
-import { DUTIES_KEY } from "../../../../clients/kube/duties";
-import { parseKubeApiError } from "../../../../clients/kube/failure";
-import { inputs } from "../../../../contract/resources/k0sNode";
-import { waitNodeBack } from "../../../../provider/resources/k0sNode/change";
-import { k0sNodeState } from "../../../../provider/resources/k0sNode/state";
-import { disruptMembers } from "../../../../provider/rollout/disruption";
-import type { DisruptionEffect } from "../../../../provider/rollout/disruption";
+import { listedMembers } from "../../../../src/clients/k0s/observed";
+import { KubeClient } from "../../../../src/clients/kube/client";
+import { KubeApiFailover } from "../../../../src/clients/kube/controllers";
+import { DUTIES_KEY } from "../../../../src/clients/kube/duties";
+import { parseKubeApiError } from "../../../../src/clients/kube/failure";
+import { inputs } from "../../../../src/contract/resources/k0sNode";
+import { waitNodeBack } from "../../../../src/provider/resources/k0sNode/change";
+import { k0sNodeState } from "../../../../src/provider/resources/k0sNode/state";
+import { disruptMembers } from "../../../../src/provider/rollout/disruption";
+import type { DisruptionEffect } from "../../../../src/provider/rollout/disruption";
 import {
   ClusterStandIn,
   EMPTY,

@@ -1,13 +1,13 @@
 /** People drain a hypervisor, and undrain it after their work. */
-import type { K0sRole } from "../../../../contract/names";
-import { drainHost, undrainHost } from "../../../../provider/rollout/hostDrain";
-import type { HostDrain } from "../../../../provider/rollout/hostDrain";
-import { gate } from "../../../../provider/rollout/gate";
-import { CORDON_ANNOTATION, cordonNode, uncordonNode } from "../../../../provider/rollout/drain";
-import type { KubeNode } from "../../../../clients/kube/objects";
-import { DRAINED, DRAINING_KEY, listedMembers } from "../../../../clients/k0s/observed";
-import { k0sNodeResource } from "../../../../provider/resources/k0sNode";
-import { k0sNodeState } from "../../../../provider/resources/k0sNode/state";
+import type { K0sRole } from "../../../../src/contract/names";
+import { drainHost, undrainHost } from "../../../../src/provider/rollout/hostDrain";
+import type { HostDrain } from "../../../../src/provider/rollout/hostDrain";
+import { gate } from "../../../../src/provider/rollout/gate";
+import { CORDON_ANNOTATION, cordonNode, uncordonNode } from "../../../../src/provider/rollout/drain";
+import type { KubeNode } from "../../../../src/clients/kube/objects";
+import { DRAINED, DRAINING_KEY, listedMembers } from "../../../../src/clients/k0s/observed";
+import { k0sNodeResource } from "../../../../src/provider/resources/k0sNode";
+import { k0sNodeState } from "../../../../src/provider/resources/k0sNode/state";
 import { contextOf } from "../context";
 import {
   ClusterStandIn,

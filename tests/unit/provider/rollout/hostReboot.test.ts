@@ -1,15 +1,15 @@
 /** What a reboot of a hypervisor does to the cluster: in words, and when it is refused. */
-import type { K0sRole } from "../../../../contract/names";
-import { clusterConfigSchema } from "../../../../contract/resources/config";
-import type { ClusterConfig } from "../../../../contract/resources/config";
+import type { K0sRole } from "../../../../src/contract/names";
+import { clusterConfigSchema } from "../../../../src/contract/resources/config";
+import type { ClusterConfig } from "../../../../src/contract/resources/config";
 import {
   describeHostReboot,
   membersOnHost,
   rebootQuorumRefusals,
-} from "../../../../provider/rollout/hostReboot";
-import type { ObservedMember } from "../../../../clients/k0s/members";
-import { findStepBlockers } from "../../../../provider/rollout/planBlockers";
-import { describeBlocker } from "../../../../provider/rollout/planText";
+} from "../../../../src/provider/rollout/hostReboot";
+import type { ObservedMember } from "../../../../src/clients/k0s/members";
+import { findStepBlockers } from "../../../../src/provider/rollout/planBlockers";
+import { describeBlocker } from "../../../../src/provider/rollout/planText";
 import { member } from "../clusterStandIns";
 
 const roleOf = (name: string): K0sRole => (name.startsWith("c") ? "controller" : "worker");

@@ -1,12 +1,12 @@
 /** An outage stays in a plan, whatever else that plan does. MODEL_SEED selects other plans. */
 import fc from "fast-check";
-import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import { listPersistentVolumes } from "../../../../clients/kube/volumes";
-import type { PersistentVolume } from "../../../../clients/kube/volumes";
-import { planRollout } from "../../../../provider/rollout/plan";
-import { rolloutDowntimes } from "../../../../provider/rollout/planOutages";
-import { predictStoppedApps } from "../../../../provider/rollout/stoppedApps";
+import type { ObservedMember, Runs, WantedMember } from "../../../../src/clients/k0s/members";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import { listPersistentVolumes } from "../../../../src/clients/kube/volumes";
+import type { PersistentVolume } from "../../../../src/clients/kube/volumes";
+import { planRollout } from "../../../../src/provider/rollout/plan";
+import { rolloutDowntimes } from "../../../../src/provider/rollout/planOutages";
+import { predictStoppedApps } from "../../../../src/provider/rollout/stoppedApps";
 import { READY, VOLUMES, clusterWith, onNodes, pod, volume } from "../../clients/apps/objects";
 
 const HOST_NAME = "kubernetes.io/hostname";

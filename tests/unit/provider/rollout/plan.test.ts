@@ -1,9 +1,9 @@
 /** The steps of a cluster: their order, their quorum, and what blocks them. */
-import type { K0sRole } from "../../../../contract/names";
-import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { membersNeedingApi, planRollout } from "../../../../provider/rollout/plan";
-import type { DesiredCluster } from "../../../../provider/rollout/planBlockers";
-import { describeRolloutPlan } from "../../../../provider/rollout/planText";
+import type { K0sRole } from "../../../../src/contract/names";
+import type { ObservedMember, Runs, WantedMember } from "../../../../src/clients/k0s/members";
+import { membersNeedingApi, planRollout } from "../../../../src/provider/rollout/plan";
+import type { DesiredCluster } from "../../../../src/provider/rollout/planBlockers";
+import { describeRolloutPlan } from "../../../../src/provider/rollout/planText";
 import { documented } from "../../../troubleshooting";
 
 const OLD: Runs = { closure: "old", k0s: "k-old", version: "1.36.2+k0s.0" };

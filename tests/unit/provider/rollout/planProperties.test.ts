@@ -1,11 +1,11 @@
 /** What holds for every plan, whatever the members and the site. */
 import * as fc from "fast-check";
-import { isController } from "../../../../contract/names";
-import type { K0sRole } from "../../../../contract/names";
-import type { ObservedMember, Runs, WantedMember } from "../../../../clients/k0s/members";
-import { planRollout } from "../../../../provider/rollout/plan";
-import type { RolloutPlan, RolloutStep } from "../../../../provider/rollout/plan";
-import { describeRolloutPlan } from "../../../../provider/rollout/planText";
+import { isController } from "../../../../src/contract/names";
+import type { K0sRole } from "../../../../src/contract/names";
+import type { ObservedMember, Runs, WantedMember } from "../../../../src/clients/k0s/members";
+import { planRollout } from "../../../../src/provider/rollout/plan";
+import type { RolloutPlan, RolloutStep } from "../../../../src/provider/rollout/plan";
+import { describeRolloutPlan } from "../../../../src/provider/rollout/planText";
 import { SOAK } from "../../../selection";
 
 if (SOAK) jest.setTimeout(600_000);

@@ -1,9 +1,9 @@
 /** What the answers to the dry runs mean for a step. tests/kube/endingPods has the real answers. */
-import { ProviderError } from "../../../../base/errors";
-import { KUSTOMIZATIONS_PATH } from "../../../../clients/flux/fluxObjects";
-import type { PodWebhook } from "../../../../clients/kube/podWebhooks";
-import { checkReplacements } from "../../../../provider/rollout/replacements";
-import type { AdmissionApi } from "../../../../provider/rollout/replacements";
+import { ProviderError } from "../../../../src/base/errors";
+import { KUSTOMIZATIONS_PATH } from "../../../../src/clients/flux/fluxObjects";
+import type { PodWebhook } from "../../../../src/clients/kube/podWebhooks";
+import { checkReplacements } from "../../../../src/provider/rollout/replacements";
+import type { AdmissionApi } from "../../../../src/provider/rollout/replacements";
 import { clusterWith } from "../../clients/apps/objects";
 import { pod } from "../clusterStandIns";
 

@@ -1,8 +1,8 @@
 /** Hosts switch their systems one at a time, and no further host after a failure. */
-import { RolloutQueue } from "../../../../provider/rollout/rollout";
-import { ProviderError } from "../../../../base/errors";
-import { TaskLimiter } from "../../../../base/limit";
-import { Wait } from "../../../../base/wait";
+import { RolloutQueue } from "../../../../src/provider/rollout/rollout";
+import { ProviderError } from "../../../../src/base/errors";
+import { TaskLimiter } from "../../../../src/base/limit";
+import { Wait } from "../../../../src/base/wait";
 
 const wait = (): Wait =>
   new Wait("hv", { deadline: Date.now() + 5_000, signal: new AbortController().signal });

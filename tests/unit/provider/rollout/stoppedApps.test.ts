@@ -1,8 +1,8 @@
 /** The apps that a plan names, because their pods cannot leave a node that restarts. */
-import { parseKubeObject } from "../../../../clients/kube/objectClient";
-import { listPersistentVolumes } from "../../../../clients/kube/volumes";
-import { CORDON_ANNOTATION } from "../../../../provider/rollout/drain";
-import { predictStoppedApps } from "../../../../provider/rollout/stoppedApps";
+import { parseKubeObject } from "../../../../src/clients/kube/objectClient";
+import { listPersistentVolumes } from "../../../../src/clients/kube/volumes";
+import { CORDON_ANNOTATION } from "../../../../src/provider/rollout/drain";
+import { predictStoppedApps } from "../../../../src/provider/rollout/stoppedApps";
 import { MEMBERS, NODES, PODS, READY, VOLUMES } from "../../clients/apps/objects";
 import { clusterWith, onNodes, pod, volume } from "../../clients/apps/objects";
 

@@ -1,12 +1,12 @@
 /** Drains beside workers with taints: k0s runs two pods of CoreDNS, and its budget needs one. */
-import { disruptMembers } from "../../../../provider/rollout/disruption";
-import { drainHost } from "../../../../provider/rollout/hostDrain";
-import { describeHostReboot } from "../../../../provider/rollout/hostReboot";
-import { ApiFailure } from "../../../../clients/kube/failure";
-import { parseNodeTaint, parsePod } from "../../../../clients/kube/objects";
-import type { DisruptionBudget, Pod } from "../../../../clients/kube/objects";
-import { listedMembers } from "../../../../clients/k0s/observed";
-import { leaveCluster } from "../../../../provider/resources/k0sNode/leave";
+import { disruptMembers } from "../../../../src/provider/rollout/disruption";
+import { drainHost } from "../../../../src/provider/rollout/hostDrain";
+import { describeHostReboot } from "../../../../src/provider/rollout/hostReboot";
+import { ApiFailure } from "../../../../src/clients/kube/failure";
+import { parseNodeTaint, parsePod } from "../../../../src/clients/kube/objects";
+import type { DisruptionBudget, Pod } from "../../../../src/clients/kube/objects";
+import { listedMembers } from "../../../../src/clients/k0s/observed";
+import { leaveCluster } from "../../../../src/provider/resources/k0sNode/leave";
 import { contextOf } from "../context";
 import {
   ClusterStandIn,

@@ -1,6 +1,6 @@
 /** A right site with a cluster, and edits of it. */
-import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
-import { parseSiteWithWarnings } from "../../../../site/load";
+import { SiteError, formatSiteIssue } from "../../../../src/site/parse/issues";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
 import { parseSite } from "../../../siteFiles";
 import { KEY } from "../cases";
 

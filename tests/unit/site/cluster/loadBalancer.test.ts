@@ -1,10 +1,10 @@
 /** `cluster.loadBalancer`: the forms of its range, its rules, and its copies. */
-import { findCopyConflict } from "../../../../site/copies/neighbours";
-import { parseSiteWithWarnings } from "../../../../site/load";
-import { siteFilesForNix } from "../../../../site/siteJson";
+import { findCopyConflict } from "../../../../src/temporaryClusters/site/neighbours";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
+import { siteFilesForNix } from "../../../../src/site/siteJson";
 import { parseSite } from "../../../siteFiles";
-import { devSite } from "../copies/site";
-import type { Edits } from "../copies/site";
+import { devSite } from "../../temporaryClusters/site/site";
+import type { Edits } from "../../temporaryClusters/site/site";
 import { siteWith, testOneFault, textWith } from "../network/site";
 import type { Changes } from "../network/site";
 import { GATEWAY, SITE, faultsOf, inCluster } from "./cases";

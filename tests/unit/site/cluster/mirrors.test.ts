@@ -1,7 +1,7 @@
 /** `cluster.mirrors`, and the lines that `init` proposes for it. */
 import { parse } from "yaml";
-import { imageCacheProposal } from "../../../../operations/setup/init/imageCache";
-import { renderSiteJson } from "../../../../site/siteJson";
+import { imageCacheProposal } from "../../../../src/temporaryClusters/commands/init/imageCache";
+import { renderSiteJson } from "../../../../src/site/siteJson";
 import { parseSite, plainLabSite } from "../../../siteFiles";
 import { faultsOf } from "../cases";
 import { textWith } from "../network/site";

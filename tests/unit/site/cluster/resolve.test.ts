@@ -1,8 +1,8 @@
 /** The defaults of a cluster, and what Nix is given of it. */
 import { z } from "zod";
-import { encodeSshStrings } from "../../../../contract/guestKey";
+import { encodeSshStrings } from "../../../../src/contract/guestKey";
 import { parseSite } from "../../../siteFiles";
-import { renderSiteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../src/site/siteJson";
 import { KEY } from "../cases";
 import { AGE_KEY, SITE, inCluster, inVm, noEndpoint, without } from "./cases";
 

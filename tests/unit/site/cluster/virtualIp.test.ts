@@ -1,6 +1,6 @@
 /** `cluster.api.virtualIp`: what the controllers get, and its rules. */
 import { z } from "zod";
-import { renderSiteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../src/site/siteJson";
 import { parseSite } from "../../../siteFiles";
 import { GATEWAY, SITE, faultsOf, inCluster, inVm, warningsOf } from "./cases";
 

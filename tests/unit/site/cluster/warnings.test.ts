@@ -1,7 +1,7 @@
 /** Warnings about a cluster. */
-import { formatSiteIssue } from "../../../../site/parse/issues";
-import { parseSiteWithWarnings } from "../../../../site/load";
-import { renderSiteJson } from "../../../../site/siteJson";
+import { formatSiteIssue } from "../../../../src/site/parse/issues";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
+import { renderSiteJson } from "../../../../src/site/siteJson";
 import {
   GATEWAY,
   POD_NETWORK,

@@ -1,7 +1,7 @@
 /** `gitops`: its faults with file and line, and its model. */
 import { join } from "node:path";
-import { checkout } from "../../../../lab/paths";
-import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
+import { checkout } from "../../../../dev/lab/paths";
+import { SiteError, formatSiteIssue } from "../../../../src/site/parse/issues";
 import { parseSite } from "../../../siteFiles";
 import { SITE as CLUSTER } from "../cluster/cases";
 

@@ -1,9 +1,9 @@
 /** Example keys, and addresses that the bridge may replace. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { checkout } from "../../../../lab/paths";
-import { parseSiteWithWarnings } from "../../../../site/load";
-import { formatSiteIssue } from "../../../../site/parse/issues";
+import { checkout } from "../../../../dev/lab/paths";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
+import { formatSiteIssue } from "../../../../src/site/parse/issues";
 import { PAGES, read } from "../../../documents";
 import { KEY, SITE } from "../cases";
 

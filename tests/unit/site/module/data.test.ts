@@ -1,5 +1,5 @@
 /** A site in TypeScript has only what JSON can hold. */
-import { siteDataToJson } from "../../../../site/module/data";
+import { siteDataToJson } from "../../../../src/site/module/data";
 
 const LIMITS = { bytes: 1000, depth: 50 };
 

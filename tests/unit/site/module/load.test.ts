@@ -4,13 +4,13 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import * as fc from "fast-check";
 import { stringify } from "yaml";
-import { siteFilesByStack } from "../../../../base/stackFiles";
-import { checkout } from "../../../../lab/paths";
-import { loadSiteWithWarnings, siteFileDigest } from "../../../../site/load";
-import type { LoadedSite } from "../../../../site/load";
-import { runSiteModule } from "../../../../site/module/run";
-import { findDeleteProtection } from "../../../../site/protection";
-import { findStackSiteFile, loadStackSite } from "../../../../site/stack";
+import { siteFilesByStack } from "../../../../src/base/stackFiles";
+import { checkout } from "../../../../dev/lab/paths";
+import { loadSiteWithWarnings, siteFileDigest } from "../../../../src/site/load";
+import type { LoadedSite } from "../../../../src/site/load";
+import { runSiteModule } from "../../../../src/site/module/run";
+import { findDeleteProtection } from "../../../../src/site/protection";
+import { findStackSiteFile, loadStackSite } from "../../../../src/site/stack";
 import { SOAK } from "../../../selection";
 import { anyText } from "../../../anyText";
 
@@ -208,7 +208,7 @@ test.each([
 });
 
 test("a site cannot start the process of a further site", () => {
-  const loader = JSON.stringify(join(checkout, "bin/site/module/run.js"));
+  const loader = JSON.stringify(join(checkout, "bin/src/site/module/run.js"));
   put("other.ts", "export default {};");
   put("stacks/prod.ts", siteWith("", `require(${loader}).runSiteModule("other.ts");`));
   expect(load).toThrow("a site cannot load a site in TypeScript");

@@ -3,8 +3,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 import { parse } from "yaml";
-import { checkout } from "../../../../lab/paths";
-import { siteTypes } from "../../../../tools/schema/siteTypes";
+import { checkout } from "../../../../dev/lab/paths";
+import { siteTypes } from "../../../../dev/tools/schema/siteTypes";
 
 const read = (path: string): string => readFileSync(join(checkout, path), "utf8");
 
@@ -38,7 +38,7 @@ function errorsOf(site: string): string[] {
 }
 
 test("the types are those of the schema: npm run schema", () => {
-  expect(read("site/module/definition.ts")).toBe(siteTypes());
+  expect(read("src/site/module/definition.ts")).toBe(siteTypes());
 });
 
 test.each(["stacks/example-production.yaml", "stacks/lab.yaml", "templates/site/stacks/prod.yaml"])(

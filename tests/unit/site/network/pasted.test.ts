@@ -1,7 +1,7 @@
 /** Values for the network and PCI keys, as the usual tools print them. */
 import * as fc from "fast-check";
-import { overlap } from "../../../../contract/ip";
-import { createCidrOverlapSearch } from "../../../../site/network/overlaps";
+import { overlap } from "../../../../src/contract/ip";
+import { createCidrOverlapSearch } from "../../../../src/site/network/overlaps";
 import { faultsOf } from "../cases";
 import { siteWith, testOneFault, textWith } from "./site";
 import type { Changes } from "./site";

@@ -1,6 +1,6 @@
 /** Cards and the networks of hosts in the model, and in the files for Nix. */
-import { setups } from "../../../../lab/contract/nixos/sites";
-import { siteFilesForNix } from "../../../../site/siteJson";
+import { setups } from "../../../../dev/lab/contract/nixos/sites";
+import { siteFilesForNix } from "../../../../src/site/siteJson";
 import { siteWith } from "./site";
 import type { Changes } from "./site";
 

@@ -1,6 +1,6 @@
 /** A right site file with named networks, and the faults of single edits. */
 import { parseDocument } from "yaml";
-import { parseSiteWithWarnings } from "../../../../site/load";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
 import { KEY, faultsOf } from "../cases";
 
 const SITE = `flake: github:a/b

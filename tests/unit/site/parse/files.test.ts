@@ -2,9 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { checkout } from "../../../../lab/paths";
-import { loadSiteWithWarnings } from "../../../../site/load";
-import { SiteError, formatSiteIssue } from "../../../../site/parse/issues";
+import { checkout } from "../../../../dev/lab/paths";
+import { loadSiteWithWarnings } from "../../../../src/site/load";
+import { SiteError, formatSiteIssue } from "../../../../src/site/parse/issues";
 import { loadSite, parseSite } from "../../../siteFiles";
 import { faultsOf } from "../cases";
 

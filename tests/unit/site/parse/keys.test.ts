@@ -1,8 +1,8 @@
 /** One declaration of a key gives its check, its default, and its name and type in the model. */
 import { z } from "zod";
-import { checkSiteSchema } from "../../../../site/parse/checkSchema";
-import { durationKey, flag, key, read, section, sizeKey } from "../../../../site/parse/keys";
-import { checkRequiredKeys, draftToModel } from "../../../../site/parse/value";
+import { checkSiteSchema } from "../../../../src/site/parse/checkSchema";
+import { durationKey, flag, key, read, section, sizeKey } from "../../../../src/site/parse/keys";
+import { checkRequiredKeys, draftToModel } from "../../../../src/site/parse/value";
 
 const KEYS = {
   name: key(z.string(), "A name.").required(),

@@ -1,7 +1,7 @@
 /** Lists and texts that are far too long, or wrong as a whole. */
-import { parseSiteWithWarnings } from "../../../../site/load";
-import { LIMITS } from "../../../../site/parse/limits";
-import { errorText } from "../../../../contract/errors";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
+import { LIMITS } from "../../../../src/site/parse/limits";
+import { errorText } from "../../../../src/contract/errors";
 import { SITE, faultsOf } from "../cases";
 
 const items = (length: number, item: (index: number) => string): string =>

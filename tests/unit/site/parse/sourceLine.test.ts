@@ -1,6 +1,6 @@
 /** The message of a site file shows the faulty line, but none of its values. */
-import { errorText } from "../../../../contract/errors";
-import { parseSiteWithWarnings } from "../../../../site/load";
+import { errorText } from "../../../../src/contract/errors";
+import { parseSiteWithWarnings } from "../../../../src/site/load";
 import { read } from "../../../documents";
 
 const SITE = read("templates/site/stacks/prod.yaml");

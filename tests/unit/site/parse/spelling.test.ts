@@ -1,7 +1,7 @@
 /** Values as tools print them, and as Kubernetes, systemd and Go spell them. */
 import { parse } from "yaml";
 import { z } from "zod";
-import { jsonSchema } from "../../../../tools/schema/jsonSchema";
+import { jsonSchema } from "../../../../dev/tools/schema/jsonSchema";
 import { parseSite } from "../../../siteFiles";
 import { KEY, faultsOf } from "../cases";
 

@@ -1,6 +1,6 @@
 /** A root volume, a writable store, PCI devices and vhost-net in the site file. */
 import { z } from "zod";
-import { renderSiteJson } from "../../../../site/siteJson";
+import { renderSiteJson } from "../../../../src/site/siteJson";
 import { parseSite } from "../../../siteFiles";
 import { SITE, faultsOf } from "../cases";
 

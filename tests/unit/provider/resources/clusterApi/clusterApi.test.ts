@@ -1,10 +1,10 @@
 /** ClusterApi against a real HTTPS server at the endpoint. */
 import { X509Certificate } from "node:crypto";
 import type * as Net from "node:net";
-import { ProviderError } from "../../../../../base/errors";
-import { SecretValue } from "../../../../../base/wire";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { clusterApiResource } from "../../../../../provider/resources/clusterApi/clusterApi";
+import { ProviderError } from "../../../../../src/base/errors";
+import { SecretValue } from "../../../../../src/base/wire";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { clusterApiResource } from "../../../../../src/provider/resources/clusterApi/clusterApi";
 import { identity, startApiServer } from "../../../clients/kube/apiServer";
 import type { ApiServer } from "../../../clients/kube/apiServer";
 import { contextWith } from "../../../clients/git/gitServers";

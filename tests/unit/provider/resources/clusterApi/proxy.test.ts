@@ -1,5 +1,5 @@
 /** The rules by which programs in Go use a proxy. */
-import { usesHttpsProxy } from "../../../../../provider/resources/clusterApi/proxy";
+import { usesHttpsProxy } from "../../../../../src/provider/resources/clusterApi/proxy";
 
 const HTTPS_PROXY = "http://proxy.example.org:3128";
 

@@ -1,6 +1,6 @@
 /** The wait for the Kustomizations below the root: what it reads, and when it asks for a retry. */
-import { REQUESTED_AT } from "../../../../../clients/flux/fluxObjects";
-import { followUnfinishedChildren } from "../../../../../provider/resources/flux/children";
+import { REQUESTED_AT } from "../../../../../src/clients/flux/fluxObjects";
+import { followUnfinishedChildren } from "../../../../../src/provider/resources/flux/children";
 
 const FAILED = { type: "Ready", status: "False", reason: "ReconciliationFailed", message: "no" };
 

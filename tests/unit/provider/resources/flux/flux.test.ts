@@ -3,20 +3,20 @@ import { X509Certificate, createHash } from "node:crypto";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { fluxControllersResource } from "../../../../../provider/resources/flux/controllers";
-import { findDeadEnd } from "../../../../../clients/kube/deadEnds";
-import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
-import { parseYamlStream } from "../../../../../clients/kube/yamlDocuments";
-import type * as Yaml from "../../../../../clients/kube/yamlDocuments";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { fluxHandOverResource } from "../../../../../provider/resources/flux/handOver";
+import { fluxControllersResource } from "../../../../../src/provider/resources/flux/controllers";
+import { findDeadEnd } from "../../../../../src/clients/kube/deadEnds";
+import { stackOwnerLabels } from "../../../../../src/clients/helm/ownership";
+import { parseYamlStream } from "../../../../../src/clients/kube/yamlDocuments";
+import type * as Yaml from "../../../../../src/clients/kube/yamlDocuments";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { fluxHandOverResource } from "../../../../../src/provider/resources/flux/handOver";
 import { WAITING, waitingPod, webWithImage } from "../../../clients/apps/stuckPods";
 import { identity } from "../../../clients/kube/apiServer";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
 
-jest.mock("../../../../../clients/kube/yamlDocuments", () => {
-  const actual = jest.requireActual<typeof Yaml>("../../../../../clients/kube/yamlDocuments");
+jest.mock("../../../../../src/clients/kube/yamlDocuments", () => {
+  const actual = jest.requireActual<typeof Yaml>("../../../../../src/clients/kube/yamlDocuments");
   return { parseYamlStream: jest.fn(actual.parseYamlStream) };
 });
 

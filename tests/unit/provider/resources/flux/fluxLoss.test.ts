@@ -2,8 +2,8 @@
  * What Flux would delete: GitSeed lets it follow no branch that lacks the commit that it runs, and
  * pushes no commit that lacks Flux itself.
  */
-import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
+import { gitSeedResource } from "../../../../../src/provider/resources/gitSeed";
+import type { Inputs, State } from "../../../../../src/contract/resources/gitSeed";
 import { documented } from "../../../../troubleshooting";
 import { contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";

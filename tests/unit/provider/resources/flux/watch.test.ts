@@ -1,15 +1,15 @@
 /** With another Git server, an `up` of the main branch can come between a hold and its merge. */
-import { getPvc } from "../../../../../clients/kube/volumes";
-import { beginRenames } from "../../../../../provider/resources/flux/renames";
-import { fluxWatchResource } from "../../../../../provider/resources/flux/watch";
+import { getPvc } from "../../../../../src/clients/kube/volumes";
+import { beginRenames } from "../../../../../src/pvcs/provider/renames";
+import { fluxWatchResource } from "../../../../../src/provider/resources/flux/watch";
 
-jest.mock("../../../../../clients/kube/volumes", () => ({
-  ...jest.requireActual<object>("../../../../../clients/kube/volumes"),
+jest.mock("../../../../../src/clients/kube/volumes", () => ({
+  ...jest.requireActual<object>("../../../../../src/clients/kube/volumes"),
   getPvc: jest.fn(),
 }));
-jest.mock("../../../../../provider/resources/flux/renames");
-jest.mock("../../../../../provider/resources/flux/report");
-jest.mock("../../../../../provider/resources/flux/sync", () => ({
+jest.mock("../../../../../src/pvcs/provider/renames");
+jest.mock("../../../../../src/provider/resources/flux/report");
+jest.mock("../../../../../src/provider/resources/flux/sync", () => ({
   withFluxApiErrors: (_: unknown, work: () => unknown) => work(),
 }));
 

@@ -2,12 +2,12 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, writeFileSync, chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
-import type { Inputs, State } from "../../../../../contract/resources/gitSeed";
-import { SecretValue, UNKNOWN_VALUE } from "../../../../../base/wire";
-import type { WireMap } from "../../../../../base/wire";
-import { gitBranchSchema } from "../../../../../site/gitops/schema";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { gitSeedResource } from "../../../../../src/provider/resources/gitSeed";
+import type { Inputs, State } from "../../../../../src/contract/resources/gitSeed";
+import { SecretValue, UNKNOWN_VALUE } from "../../../../../src/base/wire";
+import type { WireMap } from "../../../../../src/base/wire";
+import { gitBranchSchema } from "../../../../../src/site/gitops/schema";
 import { documented } from "../../../../troubleshooting";
 import { PASSWORD, contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";

@@ -1,7 +1,7 @@
 /** GitSeed while the node of the Git server is stopped or drained. */
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { gitSeedResource } from "../../../../../src/provider/resources/gitSeed";
 import { contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";
 

@@ -1,9 +1,9 @@
 /** GitSeed pushes no new Secret in plain text, with real Git. */
 import { execFileSync } from "node:child_process";
 import { join } from "node:path";
-import { errorText } from "../../../../../contract/errors";
-import type { State } from "../../../../../contract/resources/gitSeed";
-import { gitSeedResource } from "../../../../../provider/resources/gitSeed";
+import { errorText } from "../../../../../src/contract/errors";
+import type { State } from "../../../../../src/contract/resources/gitSeed";
+import { gitSeedResource } from "../../../../../src/provider/resources/gitSeed";
 import { UserRepository, contextWith, startBench } from "../../../clients/git/gitServers";
 import type { Bench } from "../../../clients/git/gitServers";
 

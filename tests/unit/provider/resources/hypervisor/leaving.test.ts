@@ -1,8 +1,8 @@
 /** What the hypervisor says about VMs and volumes that its site does not have. */
-import { inputs } from "../../../../../contract/resources/hypervisor";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisorResource } from "../../../../../provider/resources/hypervisor";
+import { inputs } from "../../../../../src/contract/resources/hypervisor";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { hypervisorResource } from "../../../../../src/provider/resources/hypervisor";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID, healthyFacts } from "../../../../grpc/scriptedHost";

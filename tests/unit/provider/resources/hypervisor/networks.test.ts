@@ -1,15 +1,15 @@
 /** The checks, the drift and the conflicts of named networks, from the lines of a probe. */
-import { hostNetworkSchema } from "../../../../../contract/resources/network";
-import type { VmNic, HostNetwork } from "../../../../../contract/resources/network";
-import { addressConflicts } from "../../../../../base/addresses";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { checkLinksBeforeSwitch } from "../../../../../provider/resources/hypervisor/checks";
+import { hostNetworkSchema } from "../../../../../src/contract/resources/network";
+import type { VmNic, HostNetwork } from "../../../../../src/contract/resources/network";
+import { addressConflicts } from "../../../../../src/base/addresses";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { checkLinksBeforeSwitch } from "../../../../../src/provider/resources/hypervisor/checks";
 import {
   findNetworkFaults,
   findUndeclaredNetwork,
   findDisabledIPv6Routing,
-} from "../../../../../provider/resources/hypervisor/networks";
-import { requiredTapChange, vmTapStates } from "../../../../../provider/resources/vm/tap";
+} from "../../../../../src/provider/resources/hypervisor/networks";
+import { requiredTapChange, vmTapStates } from "../../../../../src/provider/resources/vm/tap";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 
 const networkOf = (keys: object): HostNetwork =>

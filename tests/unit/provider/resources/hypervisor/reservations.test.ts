@@ -1,14 +1,14 @@
 /** The wants of several stacks on a host: capacity, conflicts, and the record. */
-import type { HostFacts, DiskImageFact } from "../../../../../clients/host/facts/hostFacts";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import { describeStack } from "../../../../../base/urn";
+import type { HostFacts, DiskImageFact } from "../../../../../src/clients/host/facts/hostFacts";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import { describeStack } from "../../../../../src/base/urn";
 import {
   unclaimedDiskMiB,
   findDiskShortages,
   memoryPeakWarning,
   findMemoryShortage,
-} from "../../../../../provider/resources/hypervisor/capacity";
-import { fileSystemOfPath } from "../../../../../provider/resources/shared/fileSystems";
+} from "../../../../../src/provider/resources/hypervisor/capacity";
+import { fileSystemOfPath } from "../../../../../src/provider/resources/shared/fileSystems";
 import {
   hostClaimsDigest,
   claimCoversCluster,
@@ -16,15 +16,15 @@ import {
   sharedClaimName,
   makeSharedClaim,
   claimMatchesWants,
-} from "../../../../../provider/resources/hypervisor/hostRecords";
+} from "../../../../../src/provider/resources/hypervisor/hostRecords";
 import {
   findClaimConflicts,
   withCurrentImagePaths,
-} from "../../../../../provider/resources/hypervisor/reservations";
-import { vmReservationSchema } from "../../../../../contract/resources/vm";
-import type { StackReservations } from "../../../../../provider/resources/hypervisor/reservations";
-import type { VmWants } from "../../../../../contract/resources/vm";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+} from "../../../../../src/provider/resources/hypervisor/reservations";
+import { vmReservationSchema } from "../../../../../src/contract/resources/vm";
+import type { StackReservations } from "../../../../../src/provider/resources/hypervisor/reservations";
+import type { VmWants } from "../../../../../src/contract/resources/vm";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
 
 const LAB = "urn:pulumi:lab::site::microvm:index:Hypervisor::hv1";
 const PROD = "urn:pulumi:prod::site::microvm:index:Hypervisor::hv1";

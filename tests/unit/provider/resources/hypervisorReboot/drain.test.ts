@@ -1,16 +1,16 @@
 /** A host reboots only within the disruption of its members, which rollout/disruption tests. */
-import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
-import { checkDrainBeforeRestart } from "../../../../../provider/resources/member/drainCheck";
-import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
-import * as system from "../../../../../provider/resources/nixosSystem/switch";
-import { disruptMembers } from "../../../../../provider/rollout/disruption";
+import { hypervisorRebootResource } from "../../../../../src/provider/resources/hypervisorReboot";
+import { checkDrainBeforeRestart } from "../../../../../src/provider/resources/member/drainCheck";
+import { rebootToTrial } from "../../../../../src/provider/resources/nixosSystem/boot";
+import * as system from "../../../../../src/provider/resources/nixosSystem/switch";
+import { disruptMembers } from "../../../../../src/provider/rollout/disruption";
 
-jest.mock("../../../../../provider/resources/member/drainCheck");
-jest.mock("../../../../../provider/resources/nixosSystem/boot");
-jest.mock("../../../../../provider/resources/nixosSystem/refusals");
-jest.mock("../../../../../provider/resources/nixosSystem/state");
-jest.mock("../../../../../provider/resources/nixosSystem/switch");
-jest.mock("../../../../../provider/rollout/disruption");
+jest.mock("../../../../../src/provider/resources/member/drainCheck");
+jest.mock("../../../../../src/provider/resources/nixosSystem/boot");
+jest.mock("../../../../../src/provider/resources/nixosSystem/refusals");
+jest.mock("../../../../../src/provider/resources/nixosSystem/state");
+jest.mock("../../../../../src/provider/resources/nixosSystem/switch");
+jest.mock("../../../../../src/provider/rollout/disruption");
 
 const FACTS = { machineId: "m", system: { current: "new", rebootRequired: true } };
 const members = {

@@ -2,11 +2,11 @@
  * The operation of a cancelled run reboots the host during the next run. That run must end the
  * trial. Otherwise the host reboots again by itself.
  */
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
-import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { hypervisorRebootResource } from "../../../../../src/provider/resources/hypervisorReboot";
+import { inputs } from "../../../../../src/contract/resources/hypervisorReboot";
+import { rebootToTrial } from "../../../../../src/provider/resources/nixosSystem/boot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID, healthyFacts } from "../../../../grpc/scriptedHost";

@@ -1,9 +1,9 @@
 /** A reboot that had to wait on its hypervisor changes nothing: the cluster must allow it again. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
-import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { rebootToTrial } from "../../../../../provider/resources/nixosSystem/boot";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { hypervisorRebootResource } from "../../../../../src/provider/resources/hypervisorReboot";
+import { inputs } from "../../../../../src/contract/resources/hypervisorReboot";
+import { rebootToTrial } from "../../../../../src/provider/resources/nixosSystem/boot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
@@ -17,7 +17,7 @@ import {
   observedOf,
 } from "../../clusterStandIns";
 
-jest.mock("../../../../../provider/resources/nixosSystem/boot");
+jest.mock("../../../../../src/provider/resources/nixosSystem/boot");
 
 const SYSTEM = storePath("system");
 /** The booted kernel differs from the kernel of the host's system. */

@@ -1,9 +1,9 @@
 /** The Services that the preview of a reboot names. */
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { KubeRestClient } from "../../../../../clients/kube/objectClient";
-import type { KubeRequestSender } from "../../../../../clients/kube/objectClient";
-import { inputs } from "../../../../../contract/resources/hypervisorReboot";
-import { hypervisorRebootResource } from "../../../../../provider/resources/hypervisorReboot";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { KubeRestClient } from "../../../../../src/clients/kube/objectClient";
+import type { KubeRequestSender } from "../../../../../src/clients/kube/objectClient";
+import { inputs } from "../../../../../src/contract/resources/hypervisorReboot";
+import { hypervisorRebootResource } from "../../../../../src/provider/resources/hypervisorReboot";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

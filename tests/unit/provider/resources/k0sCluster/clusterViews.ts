@@ -1,11 +1,11 @@
 /** Controllers as K0sCluster reads them, without guests. */
 import { X509Certificate } from "node:crypto";
-import type { K0sFacts } from "../../../../../clients/host/facts/k0sFacts";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
+import type { K0sFacts } from "../../../../../src/clients/host/facts/k0sFacts";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import type { ClusterView, ControllerState } from "../../../../../src/provider/resources/member/view";
 import { CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { EMPTY as WORKER } from "../../clusterStandIns";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
 
 const NODE = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sNode::kc1";
 const closure = `/nix/store/${"0".repeat(32)}-system`;

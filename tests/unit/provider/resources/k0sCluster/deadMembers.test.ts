@@ -1,8 +1,8 @@
 /** Members that have left the site: only the dead ones leave the cluster before others change. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { removeDeadMembers } from "../../../../../provider/resources/k0sCluster/deadMembers";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { removeDeadMembers } from "../../../../../src/provider/resources/k0sCluster/deadMembers";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 import { address, wanted } from "./clusterViews";
@@ -15,7 +15,7 @@ import {
   node,
   observedOf,
 } from "../../clusterStandIns";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
 
 const before = onHost(wanted(3, 2));
 const KW1 = { addresses: [address(11)] };

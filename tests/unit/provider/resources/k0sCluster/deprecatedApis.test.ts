@@ -2,7 +2,7 @@
 import {
   describeRemovedApis,
   removedApisInUse,
-} from "../../../../../provider/resources/k0sCluster/health";
+} from "../../../../../src/provider/resources/k0sCluster/health";
 
 const line = (group: string, version: string, resource: string, removed: string): string =>
   `apiserver_requested_deprecated_apis{group="${group}",removed_release="${removed}",` +

@@ -1,7 +1,7 @@
 /** The endpoint does not go away silently. */
-import { inputs } from "../../../../../contract/resources/k0sCluster";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { checkApiEndpoint } from "../../../../../provider/resources/k0sCluster/endpoint";
+import { inputs } from "../../../../../src/contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
+import { checkApiEndpoint } from "../../../../../src/provider/resources/k0sCluster/endpoint";
 import { contextOf } from "../../context";
 
 const [ONE, TWO] = ["192.0.2.21", "192.0.2.22"];

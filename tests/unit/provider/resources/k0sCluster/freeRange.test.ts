@@ -1,8 +1,8 @@
 /** When a cluster asks the LAN for the addresses of its Services, and which answers count. */
-import { inputs } from "../../../../../contract/resources/k0sCluster";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { refuseUsedServiceAddresses } from "../../../../../provider/resources/k0sCluster/freeRange";
+import { inputs } from "../../../../../src/contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { refuseUsedServiceAddresses } from "../../../../../src/provider/resources/k0sCluster/freeRange";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 

@@ -1,8 +1,8 @@
 /** What K0sCluster warns of, before it breaks the cluster. */
-import { asRead } from "../../../../../base/reading";
-import { DOCS } from "../../../../../contract/manual";
-import { clusterWarnings } from "../../../../../provider/resources/k0sCluster/health";
-import { refuseClusterChange } from "../../../../../provider/resources/k0sCluster/refusals";
+import { asRead } from "../../../../../src/base/reading";
+import { DOCS } from "../../../../../src/contract/manual";
+import { clusterWarnings } from "../../../../../src/provider/resources/k0sCluster/health";
+import { refuseClusterChange } from "../../../../../src/provider/resources/k0sCluster/refusals";
 import { RUNNING, view, wanted } from "./clusterViews";
 
 const DAY_MS = 24 * 3600 * 1000;

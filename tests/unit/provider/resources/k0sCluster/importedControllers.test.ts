@@ -1,8 +1,8 @@
 /** Controllers whose unit k0s is not ours yet: they make no backup, and are not woken. */
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
-import { refuseBackupByImportedVm } from "../../../../../provider/resources/member/upgradeBackup";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { resumeCluster } from "../../../../../src/provider/resources/k0sCluster/founding";
+import { refuseBackupByImportedVm } from "../../../../../src/backups/provider/beforeUpgrade";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 

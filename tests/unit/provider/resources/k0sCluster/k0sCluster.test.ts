@@ -1,29 +1,29 @@
 /** What K0sCluster makes of its controllers: the state, the plan and the refusals. */
-import { makeKubeconfig, withApiUrl } from "../../../../../clients/k0s/kubeconfig";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
-import type { ClusterView, ControllerState } from "../../../../../provider/resources/member/view";
+import { makeKubeconfig, withApiUrl } from "../../../../../src/clients/k0s/kubeconfig";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import { planClusterSteps } from "../../../../../src/provider/resources/k0sCluster/plan";
+import type { ClusterView, ControllerState } from "../../../../../src/provider/resources/member/view";
 import {
   LOST,
   areWhole,
   hasRecordedData,
   k0sClusterState,
-} from "../../../../../provider/resources/k0sCluster/observed";
-import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
-import { resumeCluster } from "../../../../../provider/resources/k0sCluster/founding";
+} from "../../../../../src/provider/resources/k0sCluster/observed";
+import { k0sClusterResource } from "../../../../../src/provider/resources/k0sCluster";
+import { resumeCluster } from "../../../../../src/provider/resources/k0sCluster/founding";
 import {
   refuseClusterChange,
   refuseUnreadControllers,
-} from "../../../../../provider/resources/k0sCluster/refusals";
-import { describeRolloutPlan } from "../../../../../provider/rollout/planText";
-import { UNKNOWN_VALUE } from "../../../../../base/wire";
-import { DOCS } from "../../../../../contract/manual";
+} from "../../../../../src/provider/resources/k0sCluster/refusals";
+import { describeRolloutPlan } from "../../../../../src/provider/rollout/planText";
+import { UNKNOWN_VALUE } from "../../../../../src/base/wire";
+import { DOCS } from "../../../../../src/contract/manual";
 import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";
 import { etcdMember, observedOf } from "../../clusterStandIns";
-import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
-import type { Inputs, State } from "../../../../../contract/resources/k0sCluster";
+import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../src/provider/resources/member/data";
+import type { Inputs, State } from "../../../../../src/contract/resources/k0sCluster";
 
 const URN = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster";
 const FOREIGN = "urn:pulumi:other::pulumi-microvm::microvm:index:K0sCluster::cluster";

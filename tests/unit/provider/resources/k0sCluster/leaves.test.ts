@@ -1,11 +1,11 @@
 /** What the preview says about members that leave: their drains, and what else refers to them. */
-import { asRead } from "../../../../../base/reading";
-import { inputs } from "../../../../../contract/resources/k0sCluster";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import { parseNodeTaint } from "../../../../../clients/kube/objects";
-import type { KubeNode } from "../../../../../clients/kube/objects";
-import { checkLeavingMembers } from "../../../../../provider/resources/k0sCluster/leaves";
-import { CORDON_ANNOTATION } from "../../../../../provider/rollout/drain";
+import { asRead } from "../../../../../src/base/reading";
+import { inputs } from "../../../../../src/contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
+import { parseNodeTaint } from "../../../../../src/clients/kube/objects";
+import type { KubeNode } from "../../../../../src/clients/kube/objects";
+import { checkLeavingMembers } from "../../../../../src/provider/resources/k0sCluster/leaves";
+import { CORDON_ANNOTATION } from "../../../../../src/provider/rollout/drain";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import {
   ClusterStandIn,

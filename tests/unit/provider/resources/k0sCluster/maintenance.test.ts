@@ -1,11 +1,11 @@
 /** Members on a hypervisor in maintenance, or on one that people have drained. */
-import { gate } from "../../../../../provider/rollout/gate";
-import { describeRolloutPlan } from "../../../../../provider/rollout/planText";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
-import type { ClusterView } from "../../../../../provider/resources/member/view";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { toPropertyMap } from "../../../../../base/wire";
+import { gate } from "../../../../../src/provider/rollout/gate";
+import { describeRolloutPlan } from "../../../../../src/provider/rollout/planText";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { planClusterSteps } from "../../../../../src/provider/resources/k0sCluster/plan";
+import type { ClusterView } from "../../../../../src/provider/resources/member/view";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { toPropertyMap } from "../../../../../src/base/wire";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import {

@@ -1,13 +1,13 @@
 /** The plan of a cluster whose last upgrade failed in the middle, and of one with imported VMs. */
-import type { K0sRole } from "../../../../../contract/names";
-import { planClusterSteps } from "../../../../../provider/resources/k0sCluster/plan";
-import { readClusterView } from "../../../../../provider/resources/member/view";
-import type { ControllerState, MemberInputs } from "../../../../../provider/resources/member/view";
+import type { K0sRole } from "../../../../../src/contract/names";
+import { planClusterSteps } from "../../../../../src/provider/resources/k0sCluster/plan";
+import { readClusterView } from "../../../../../src/provider/resources/member/view";
+import type { ControllerState, MemberInputs } from "../../../../../src/provider/resources/member/view";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import type { Given } from "./clusterViews";
 import { member } from "../../clusterStandIns";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
 
 const at = (k0sVersion: string, controllers = 1): Inputs => {
   const inputs = wanted(controllers, 1);

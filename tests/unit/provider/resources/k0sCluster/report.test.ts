@@ -1,16 +1,16 @@
 /** What a preview reports of the cluster: to people as text, and to programs as a notice. */
 import { deepStrictEqual } from "node:assert";
-import type { ProviderNotice } from "../../../../../contract/notices";
+import type { ProviderNotice } from "../../../../../src/contract/notices";
 import type {
   ClusterView,
   ControllerState,
   MemberInputs,
-} from "../../../../../provider/resources/member/view";
-import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
+} from "../../../../../src/provider/resources/member/view";
+import { k0sClusterResource } from "../../../../../src/provider/resources/k0sCluster";
 import { contextOf } from "../../context";
 import { EMPTY, RUNNING, view, wanted } from "./clusterViews";
-import { reportClusterPlan } from "../../../../../provider/resources/k0sCluster/plan";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
+import { reportClusterPlan } from "../../../../../src/provider/resources/k0sCluster/plan";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
 
 const NEXT = `/nix/store/${"1".repeat(32)}-system`;
 

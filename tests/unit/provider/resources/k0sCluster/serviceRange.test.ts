@@ -1,6 +1,6 @@
 /** What a preview says about a changed range of Services. */
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import { checkServiceRangeChange } from "../../../../../provider/resources/k0sCluster/serviceRange";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import { checkServiceRangeChange } from "../../../../../src/provider/resources/k0sCluster/serviceRange";
 import { serviceObject } from "../../../../serviceObjects";
 import { contextOf } from "../../context";
 

@@ -1,19 +1,19 @@
 /** Clusters of one or two controllers: k0s stopped by hand or by the site, and a new identity. */
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import type { Inputs } from "../../../../../contract/resources/k0sCluster";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { guardAgainstStoppedApi } from "../../../../../provider/lifecycle/stoppedApi";
-import { k0sClusterResource } from "../../../../../provider/resources/k0sCluster";
-import { dataLossWarnings } from "../../../../../provider/resources/k0sCluster/health";
-import { refuseNewEtcdIdentity } from "../../../../../provider/resources/k0sCluster/newIdentity";
-import { k0sClusterState } from "../../../../../provider/resources/k0sCluster/observed";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { guardAgainstStoppedApi } from "../../../../../src/provider/lifecycle/stoppedApi";
+import { k0sClusterResource } from "../../../../../src/provider/resources/k0sCluster";
+import { dataLossWarnings } from "../../../../../src/provider/resources/k0sCluster/health";
+import { refuseNewEtcdIdentity } from "../../../../../src/provider/resources/k0sCluster/newIdentity";
+import { k0sClusterState } from "../../../../../src/provider/resources/k0sCluster/observed";
 import {
   awaitedControllers,
   planClusterSteps,
-} from "../../../../../provider/resources/k0sCluster/plan";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { JOINING_STATE } from "../../../../../provider/resources/k0sNode/state";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+} from "../../../../../src/provider/resources/k0sCluster/plan";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { JOINING_STATE } from "../../../../../src/provider/resources/k0sNode/state";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { wantedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";

@@ -1,7 +1,7 @@
 /** The wait for a worker after the start of a stopped cluster. */
-import { pause } from "../../../../../base/wait";
-import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
-import { awaitMemberStart } from "../../../../../provider/resources/k0sCluster/start";
+import { pause } from "../../../../../src/base/wait";
+import type { K0sFacts } from "../../../../../src/clients/k0s/k0sGuest";
+import { awaitMemberStart } from "../../../../../src/provider/resources/k0sCluster/start";
 import { ClusterStandIn, EMPTY, GuestStandIn, node, observedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";
 

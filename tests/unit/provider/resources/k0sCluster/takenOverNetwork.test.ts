@@ -1,6 +1,6 @@
 /** The settings of a running cluster that the site must have too, before it is taken over. */
 import { wanted } from "./clusterViews";
-import { refuseOtherK0sNetwork } from "../../../../../provider/resources/k0sCluster/refusals";
+import { refuseOtherK0sNetwork } from "../../../../../src/provider/resources/k0sCluster/refusals";
 
 const NETWORK = {
   provider: "custom",

@@ -1,15 +1,15 @@
 /** A member whose join or change was interrupted: the state has it, and the next run ends it. */
 import { ok } from "node:assert";
 import { setImmediate } from "node:timers/promises";
-import { InitFailed, ProviderError } from "../../../../../base/errors";
-import { MemberRollout } from "../../../../../provider/rollout/rollout";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { hasJoinedCluster, joinCluster } from "../../../../../provider/resources/k0sNode/join";
-import type { ClusterJoinTask } from "../../../../../provider/resources/k0sNode/join";
-import type { EtcdMember } from "../../../../../clients/kube/objects";
-import { toPropertyMap } from "../../../../../base/wire";
+import { InitFailed, ProviderError } from "../../../../../src/base/errors";
+import { MemberRollout } from "../../../../../src/provider/rollout/rollout";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { hasJoinedCluster, joinCluster } from "../../../../../src/provider/resources/k0sNode/join";
+import type { ClusterJoinTask } from "../../../../../src/provider/resources/k0sNode/join";
+import type { EtcdMember } from "../../../../../src/clients/kube/objects";
+import { toPropertyMap } from "../../../../../src/base/wire";
 import { contextOf } from "../../context";
 import {
   ClusterStandIn,
@@ -21,7 +21,7 @@ import {
   wantedOf,
 } from "../../clusterStandIns";
 
-jest.mock("../../../../../provider/resources/k0sNode/join");
+jest.mock("../../../../../src/provider/resources/k0sNode/join");
 
 const wanted = toPropertyMap(wantedOf("kw1"));
 const node = withPulumiLifecycle(k0sNodeResource);

@@ -1,11 +1,11 @@
 /** No member joins on an object that only a finalizer keeps. */
-import { parseEtcdMembers, parseKubeNode } from "../../../../../clients/kube/objects";
+import { parseEtcdMembers, parseKubeNode } from "../../../../../src/clients/kube/objects";
 import {
   refuseNodeBeingDeleted,
   warnOfStuckFinalizers,
-} from "../../../../../provider/resources/k0sNode/finalizers";
-import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
-import { k0sNodeState } from "../../../../../provider/resources/k0sNode/state";
+} from "../../../../../src/provider/resources/k0sNode/finalizers";
+import { joinCluster } from "../../../../../src/provider/resources/k0sNode/join";
+import { k0sNodeState } from "../../../../../src/provider/resources/k0sNode/state";
 import { ClusterStandIn, EMPTY, GuestStandIn, observedOf, wantedOf } from "../../clusterStandIns";
 import { contextOf } from "../../context";
 

@@ -1,10 +1,10 @@
 /** Joins against stand-ins: the order of what is done, what is refused, and interrupted joins. */
-import { asRead } from "../../../../../base/reading";
+import { asRead } from "../../../../../src/base/reading";
 import { X509Certificate } from "node:crypto";
-import type { EtcdMember } from "../../../../../clients/kube/objects";
-import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../base/errors";
-import { hasJoinedCluster, joinCluster } from "../../../../../provider/resources/k0sNode/join";
+import type { EtcdMember } from "../../../../../src/clients/kube/objects";
+import type { K0sFacts } from "../../../../../src/clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../../src/base/errors";
+import { hasJoinedCluster, joinCluster } from "../../../../../src/provider/resources/k0sNode/join";
 import { contextOf } from "../../context";
 import { identity } from "../../../clients/kube/apiServer";
 import {

@@ -1,14 +1,14 @@
 /** Labels and taints that the site sets, that leave the site, and that others set. */
-import type { NodePatch } from "../../../../../clients/kube/client";
-import type { KubeNode } from "../../../../../clients/kube/objects";
+import type { NodePatch } from "../../../../../src/clients/kube/client";
+import type { KubeNode } from "../../../../../src/clients/kube/objects";
 import {
   MANAGED_NODE_ANNOTATION,
   managedLabelsAndTaints,
   labelsAndTaintsPatch,
   replacedLabels,
-} from "../../../../../provider/resources/k0sNode/labelsAndTaints";
-import type { LabelsAndTaints } from "../../../../../provider/resources/k0sNode/labelsAndTaints";
-import { refreshedNodeState, k0sNodeState } from "../../../../../provider/resources/k0sNode/state";
+} from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
+import type { LabelsAndTaints } from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
+import { refreshedNodeState, k0sNodeState } from "../../../../../src/provider/resources/k0sNode/state";
 import { node, observedOf, wantedOf } from "../../clusterStandIns";
 
 const NONE: LabelsAndTaints = { labels: {}, taints: [] };

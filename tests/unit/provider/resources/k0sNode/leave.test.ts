@@ -1,8 +1,8 @@
 /** Leaves against stand-ins: the order of what is done, dead members, revoked leaves. */
-import type { K0sRole } from "../../../../../contract/names";
-import { leaveCluster } from "../../../../../provider/resources/k0sNode/leave";
-import type { LeavingGuest } from "../../../../../provider/resources/k0sNode/leave";
-import type { EtcdMember } from "../../../../../clients/kube/objects";
+import type { K0sRole } from "../../../../../src/contract/names";
+import { leaveCluster } from "../../../../../src/provider/resources/k0sNode/leave";
+import type { LeavingGuest } from "../../../../../src/provider/resources/k0sNode/leave";
+import type { EtcdMember } from "../../../../../src/clients/kube/objects";
 import { contextOf } from "../../context";
 import {
   ClusterStandIn,

@@ -1,17 +1,17 @@
 /** Members whose VMs change: their turns end when they are back, and workers are upgraded last. */
-import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { ClosedHostReason } from "../../../../../base/configSchema";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { changeMember } from "../../../../../provider/resources/k0sNode/change";
-import { refuseMemberChange } from "../../../../../provider/resources/k0sNode/preview";
-import { joinCluster } from "../../../../../provider/resources/k0sNode/join";
-import type { Inputs } from "../../../../../provider/resources/k0sNode/state";
-import { ensureRecentBackup } from "../../../../../provider/resources/member/upgradeBackup";
-import { activate } from "../../../../../provider/resources/vm/activation";
-import { memberVmSchema } from "../../../../../contract/resources/vm";
+import type { K0sFacts } from "../../../../../src/clients/k0s/k0sGuest";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { ClosedHostReason } from "../../../../../src/base/configSchema";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { changeMember } from "../../../../../src/provider/resources/k0sNode/change";
+import { refuseMemberChange } from "../../../../../src/provider/resources/k0sNode/preview";
+import { joinCluster } from "../../../../../src/provider/resources/k0sNode/join";
+import type { Inputs } from "../../../../../src/provider/resources/k0sNode/state";
+import { ensureRecentBackup } from "../../../../../src/backups/provider/beforeUpgrade";
+import { activate } from "../../../../../src/provider/resources/vm/activation";
+import { memberVmSchema } from "../../../../../src/contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";
@@ -28,9 +28,9 @@ import {
   wantedOf,
 } from "../../clusterStandIns";
 
-jest.mock("../../../../../provider/resources/k0sNode/join");
-jest.mock("../../../../../provider/resources/member/upgradeBackup");
-jest.mock("../../../../../provider/resources/vm/activation");
+jest.mock("../../../../../src/provider/resources/k0sNode/join");
+jest.mock("../../../../../src/backups/provider/beforeUpgrade");
+jest.mock("../../../../../src/provider/resources/vm/activation");
 
 const vm = memberVmSchema.parse({
   runner: storePath("runner"),

@@ -1,28 +1,28 @@
 /** Who changes the VM of a member: `MicroVm` until it has joined, then its `K0sNode`. */
-import type { ProviderNotice } from "../../../../../contract/notices";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { ownPart, inputsLeftToK0sNode } from "../../../../../provider/resources/microVm/member";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { vmChangeEffect, vmChange } from "../../../../../provider/resources/k0sNode/vm";
-import { activate } from "../../../../../provider/resources/vm/activation";
-import { decideVmEffect, explainVmChange } from "../../../../../provider/resources/vm/decision";
+import type { ProviderNotice } from "../../../../../src/contract/notices";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { ownPart, inputsLeftToK0sNode } from "../../../../../src/provider/resources/microVm/member";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { vmChangeEffect, vmChange } from "../../../../../src/provider/resources/k0sNode/vm";
+import { activate } from "../../../../../src/provider/resources/vm/activation";
+import { decideVmEffect, explainVmChange } from "../../../../../src/provider/resources/vm/decision";
 import {
   importedVmInputs,
   withInstalledSystem,
-} from "../../../../../provider/resources/vm/memberVm";
-import { memberVmSchema } from "../../../../../contract/resources/vm";
-import type { MemberVmInputs } from "../../../../../contract/resources/vm";
-import { microVmState } from "../../../../../provider/resources/vm/state";
-import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
-import { toPropertyMap } from "../../../../../base/wire";
-import type { WireMap } from "../../../../../base/wire";
+} from "../../../../../src/provider/resources/vm/memberVm";
+import { memberVmSchema } from "../../../../../src/contract/resources/vm";
+import type { MemberVmInputs } from "../../../../../src/contract/resources/vm";
+import { microVmState } from "../../../../../src/provider/resources/vm/state";
+import type { VmSpec, State } from "../../../../../src/provider/resources/vm/state";
+import { toPropertyMap } from "../../../../../src/base/wire";
+import type { WireMap } from "../../../../../src/base/wire";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
 import { wantedOf } from "../../clusterStandIns";
-import { microVmDrift } from "../../../../../provider/resources/microVm";
+import { microVmDrift } from "../../../../../src/provider/resources/microVm";
 
 const MEMBER = { member: "production" };
 const site = (more: Partial<VmSpec> = {}): VmSpec => siteVm({ name: "w1", ...MEMBER, ...more });

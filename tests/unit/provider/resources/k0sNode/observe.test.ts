@@ -1,13 +1,13 @@
 /** What a node reports of an API that answers with a failure: of the cluster, not of its host. */
-import type { ProviderNotice } from "../../../../../contract/notices";
-import { ClusterClient } from "../../../../../clients/k0s/access";
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import { ApiFailure } from "../../../../../clients/kube/failure";
-import { InitFailed } from "../../../../../base/errors";
-import { localConfigSchema } from "../../../../../base/configSchema";
-import { HostPool } from "../../../../../provider/lifecycle/pool";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import type { ProviderNotice } from "../../../../../src/contract/notices";
+import { ClusterClient } from "../../../../../src/clients/k0s/access";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import { ApiFailure } from "../../../../../src/clients/kube/failure";
+import { InitFailed } from "../../../../../src/base/errors";
+import { localConfigSchema } from "../../../../../src/base/configSchema";
+import { HostPool } from "../../../../../src/provider/lifecycle/pool";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
 import { contextOf } from "../../context";
 
 const place = { host: "h", address: "192.0.2.31" };

@@ -1,11 +1,11 @@
 /** What the hypervisor and the guest of a member that leaves tell about it. */
-import type { ErrorReason } from "../../../../../base/errors";
-import { ProviderError } from "../../../../../base/errors";
-import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { refuseUnremovableMembers } from "../../../../../provider/resources/k0sCluster/refusals";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import type { ErrorReason } from "../../../../../src/base/errors";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseGuestFacts } from "../../../../../src/clients/host/facts/guestFacts";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { refuseUnremovableMembers } from "../../../../../src/provider/resources/k0sCluster/refusals";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { contextOf } from "../../context";
 import { wanted as siteOf } from "../k0sCluster/clusterViews";

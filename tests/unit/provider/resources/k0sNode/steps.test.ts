@@ -1,17 +1,17 @@
 /** The next step of a member, from what its guest and the cluster say. */
-import type { K0sRole } from "../../../../../contract/names";
-import type { K0sFacts } from "../../../../../clients/k0s/k0sGuest";
+import type { K0sRole } from "../../../../../src/contract/names";
+import type { K0sFacts } from "../../../../../src/clients/k0s/k0sGuest";
 import {
   nextJoinStep,
   refuseClockSkew,
   refuseOtherClusterData,
-} from "../../../../../provider/resources/k0sNode/steps";
-import type { JoinFacts, JoinStep } from "../../../../../provider/resources/k0sNode/steps";
+} from "../../../../../src/provider/resources/k0sNode/steps";
+import type { JoinFacts, JoinStep } from "../../../../../src/provider/resources/k0sNode/steps";
 import { EMPTY, wantedOf } from "../../clusterStandIns";
-import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../provider/resources/member/data";
-import { k0sNodeSteps } from "../../../../../provider/resources/k0sNode/converge";
-import { JOINING_STATE } from "../../../../../provider/resources/k0sNode/state";
-import { inputs } from "../../../../../contract/resources/k0sNode";
+import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../src/provider/resources/member/data";
+import { k0sNodeSteps } from "../../../../../src/provider/resources/k0sNode/converge";
+import { JOINING_STATE } from "../../../../../src/provider/resources/k0sNode/state";
+import { inputs } from "../../../../../src/contract/resources/k0sNode";
 import { storePath } from "../../../../grpc/inputs";
 
 const CA = "AA:BB";

@@ -1,12 +1,12 @@
 /** A member whose VM the site stops: its labels follow the site all the same. */
-import { CORDON_ANNOTATION } from "../../../../../provider/rollout/drain";
-import type { KubeNode } from "../../../../../clients/kube/objects";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { memberVmSchema } from "../../../../../contract/resources/vm";
-import { toPropertyMap } from "../../../../../base/wire";
+import { CORDON_ANNOTATION } from "../../../../../src/provider/rollout/drain";
+import type { KubeNode } from "../../../../../src/clients/kube/objects";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { memberVmSchema } from "../../../../../src/contract/resources/vm";
+import { toPropertyMap } from "../../../../../src/base/wire";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { MACHINE_ID } from "../../../../grpc/scriptedHost";

@@ -1,7 +1,7 @@
 /** The check of the drain before a restart or a reboot. */
-import { asRead } from "../../../../../base/reading";
-import { ProviderError } from "../../../../../base/errors";
-import { checkDrainBeforeRestart } from "../../../../../provider/resources/member/drainCheck";
+import { asRead } from "../../../../../src/base/reading";
+import { ProviderError } from "../../../../../src/base/errors";
+import { checkDrainBeforeRestart } from "../../../../../src/provider/resources/member/drainCheck";
 import {
   ClusterStandIn,
   EMPTY,

@@ -1,5 +1,5 @@
-import { reportEndingPods } from "../../../../../provider/resources/member/endingPods";
-import { findPathsWithoutRoom } from "../../../../../provider/resources/member/hostPaths";
+import { reportEndingPods } from "../../../../../src/provider/resources/member/endingPods";
+import { findPathsWithoutRoom } from "../../../../../src/provider/resources/member/hostPaths";
 
 const node = (report: string, isReady = true) => ({
   name: "kw1",

@@ -1,13 +1,13 @@
 /** What had to wait on the host changes nothing there, and the provider repeats it. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import type { ResourceHandler } from "../../../../../provider/lifecycle/resource";
-import { microVmResource } from "../../../../../provider/resources/microVm";
-import { volumeResource } from "../../../../../provider/resources/volume";
-import { inputs as vmInputs } from "../../../../../contract/resources/microVm";
-import type { WireMap } from "../../../../../base/wire";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import type { ResourceHandler } from "../../../../../src/provider/lifecycle/resource";
+import { microVmResource } from "../../../../../src/provider/resources/microVm";
+import { volumeResource } from "../../../../../src/provider/resources/volume";
+import { inputs as vmInputs } from "../../../../../src/contract/resources/microVm";
+import type { WireMap } from "../../../../../src/base/wire";
 import { vm as siteVm, volume as siteVolume } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";

@@ -1,16 +1,16 @@
 /** A VM that loses its role leaves the cluster with the system of a member, and then changes. */
 import { PassThrough } from "node:stream";
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { ScriptOperation } from "../../../../../clients/host/operation";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { ScriptOperation } from "../../../../../src/clients/host/operation";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
 import {
   isVmLeaving,
   refuseAbandonedEtcdVote,
-} from "../../../../../provider/resources/microVm/leavingMember";
-import { microVmResource } from "../../../../../provider/resources/microVm";
-import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+} from "../../../../../src/provider/resources/microVm/leavingMember";
+import { microVmResource } from "../../../../../src/provider/resources/microVm";
+import type { VmSpec, State } from "../../../../../src/provider/resources/vm/state";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { path, runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";

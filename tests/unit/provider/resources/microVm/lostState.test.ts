@@ -1,9 +1,9 @@
 /** After the loss of the state, a preview shows what happens to VMs that run already. */
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { k0sNodeResource } from "../../../../../provider/resources/k0sNode";
-import { microVmResource } from "../../../../../provider/resources/microVm";
-import { memberVmSchema } from "../../../../../contract/resources/vm";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
+import { microVmResource } from "../../../../../src/provider/resources/microVm";
+import { memberVmSchema } from "../../../../../src/contract/resources/vm";
 import { storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";

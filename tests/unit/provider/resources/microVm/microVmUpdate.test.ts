@@ -1,16 +1,16 @@
 /** Which action a change of a VM requires, and the reason. */
 import * as fc from "fast-check";
-import { CHANGE_KINDS, changeKind } from "../../../../../contract/changes/kinds";
-import type { VmState } from "../../../../../contract/changes/effects";
-import type { KindName } from "../../../../../contract/changes/kinds";
-import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+import { CHANGE_KINDS, changeKind } from "../../../../../src/contract/changes/kinds";
+import type { VmState } from "../../../../../src/contract/changes/effects";
+import type { KindName } from "../../../../../src/contract/changes/kinds";
+import type { VmSpec, State } from "../../../../../src/provider/resources/vm/state";
 import {
   decideVmEffect,
   explainVmChange,
   classifyVmState,
-} from "../../../../../provider/resources/vm/decision";
+} from "../../../../../src/provider/resources/vm/decision";
 import { path, runningVm as running, siteVm as wanted } from "../vm/changedVm";
-import { microVmDrift } from "../../../../../provider/resources/microVm";
+import { microVmDrift } from "../../../../../src/provider/resources/microVm";
 
 const AS_INSTALLED = { runner: path("runner-a"), toplevel: path("system-a") };
 

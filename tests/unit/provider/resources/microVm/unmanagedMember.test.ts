@@ -1,10 +1,10 @@
 /** A VM that another tool has started: it may be a member that nobody has taken over yet. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseGuestFacts } from "../../../../../src/clients/host/facts/guestFacts";
+import type { VmSpec, State } from "../../../../../src/provider/resources/vm/state";
 import { runningVm, siteVm } from "../vm/changedVm";
 import { contextOf } from "../../context";
-import { refuseUnmanagedMember } from "../../../../../provider/resources/microVm/refusals";
+import { refuseUnmanagedMember } from "../../../../../src/provider/resources/microVm/refusals";
 
 /** The facts of a guest. `unit`: the state of its k0s, which has data. Undefined: it has none. */
 function guestFacts(unit: string | undefined): ReturnType<typeof parseGuestFacts> {

@@ -1,19 +1,19 @@
 /** What was copied to a host gets a GC root before anything waits: the host may delete it. */
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
 import { existsSync } from "node:fs";
-import { ProviderError } from "../../../../../base/errors";
-import { buildDerivations, copyClosureToHost } from "../../../../../clients/host/nix";
-import { Wait } from "../../../../../base/wait";
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import { nixosSystemResource } from "../../../../../provider/resources/nixosSystem";
-import { inputs } from "../../../../../contract/resources/nixosSystem";
-import { nixClosureResource } from "../../../../../provider/resources/nixClosure";
+import { ProviderError } from "../../../../../src/base/errors";
+import { buildDerivations, copyClosureToHost } from "../../../../../src/clients/host/nix";
+import { Wait } from "../../../../../src/base/wait";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import { nixosSystemResource } from "../../../../../src/provider/resources/nixosSystem";
+import { inputs } from "../../../../../src/contract/resources/nixosSystem";
+import { nixClosureResource } from "../../../../../src/provider/resources/nixClosure";
 import { closure, storePath } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../clients/host/nix");
+jest.mock("../../../../../src/clients/host/nix");
 
 const factsWith = (...lines: string[]) =>
   parseHostFacts("h", [...healthyFacts().slice(0, -1), ...lines, "probed"], 1);

@@ -1,5 +1,5 @@
 /** The line of a preview for a changed closure. */
-import { explainClosureChange } from "../../../../../provider/resources/nixClosure";
+import { explainClosureChange } from "../../../../../src/provider/resources/nixClosure";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 const root = (name: string) => ({ drvPath: path(`${name}.drv`), outPath: path(name) });

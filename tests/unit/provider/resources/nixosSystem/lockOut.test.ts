@@ -1,7 +1,7 @@
 /** Which systems would lock the provider out, and that each remedy helps. */
-import { nixosAccessSchema } from "../../../../../contract/resources/systemAccess";
-import { parseSshSessionFacts } from "../../../../../clients/host/facts/loginFacts";
-import { findSshLockOuts } from "../../../../../provider/resources/nixosSystem/lockOut";
+import { nixosAccessSchema } from "../../../../../src/contract/resources/systemAccess";
+import { parseSshSessionFacts } from "../../../../../src/clients/host/facts/loginFacts";
+import { findSshLockOuts } from "../../../../../src/provider/resources/nixosSystem/lockOut";
 
 const OWN = "AAAAown";
 const KEY = `ssh-ed25519 ${OWN} alice`;

@@ -1,16 +1,16 @@
 /** A host's own system: the facts of the probe, and the next step. */
 import * as fc from "fast-check";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { nixosSystemResource } from "../../../../../provider/resources/nixosSystem";
-import { systemChangeText } from "../../../../../provider/resources/nixosSystem/explain";
-import { inputs } from "../../../../../contract/resources/nixosSystem";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { HostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { nixosSystemResource } from "../../../../../src/provider/resources/nixosSystem";
+import { systemChangeText } from "../../../../../src/provider/resources/nixosSystem/explain";
+import { inputs } from "../../../../../src/contract/resources/nixosSystem";
 import {
   nextSystemStep,
   nixosSystemState,
-} from "../../../../../provider/resources/nixosSystem/state";
-import { RESOURCES_BY_TOKEN } from "../../../../../provider/resources";
-import { toPropertyMap } from "../../../../../base/wire";
+} from "../../../../../src/provider/resources/nixosSystem/state";
+import { RESOURCES_BY_TOKEN } from "../../../../../src/provider/resources";
+import { toPropertyMap } from "../../../../../src/base/wire";
 import { contextOf } from "../../context";
 
 const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;

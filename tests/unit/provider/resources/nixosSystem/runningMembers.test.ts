@@ -1,8 +1,8 @@
 /** A running member of a cluster goes down only in its turn: not for a rename, nor for a reboot. */
-import type { HostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { checkVmRename } from "../../../../../provider/resources/vm/rename";
-import { runningLeavingMembers } from "../../../../../provider/resources/nixosSystem/refusals";
+import type { HostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { checkVmRename } from "../../../../../src/provider/resources/vm/rename";
+import { runningLeavingMembers } from "../../../../../src/provider/resources/nixosSystem/refusals";
 import { vmFacts } from "../../../../grpc/vmFacts";
 
 const URN = "urn:pulumi:lab::site::microvm:index:MicroVm::w1";

@@ -1,14 +1,14 @@
 /** A `Seed` as the engine drives it, against an API in memory. The test does the work of Helm. */
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import { ProviderError } from "../../../../../base/errors";
-import { encodeRelease, helmRecordPath } from "../../../../../clients/helm/release";
-import { HELM_RELEASES_PATH } from "../../../../../clients/helm/helmReleases";
-import { stackOwnerLabels } from "../../../../../clients/helm/ownership";
-import { ClusterHelmReleases } from "../../../../../clients/helm/releases";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { helmSeedResource } from "../../../../../provider/resources/seed";
-import type { WireMap } from "../../../../../base/wire";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import { ProviderError } from "../../../../../src/base/errors";
+import { encodeRelease, helmRecordPath } from "../../../../../src/clients/helm/release";
+import { HELM_RELEASES_PATH } from "../../../../../src/clients/helm/helmReleases";
+import { stackOwnerLabels } from "../../../../../src/clients/helm/ownership";
+import { ClusterHelmReleases } from "../../../../../src/clients/helm/releases";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { helmSeedResource } from "../../../../../src/provider/resources/seed";
+import type { WireMap } from "../../../../../src/base/wire";
 import { FakeApi } from "../../../clients/kube/fakeApi";
 import { URN, contextWith } from "../../../clients/git/gitServers";
 

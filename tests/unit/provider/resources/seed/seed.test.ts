@@ -1,25 +1,25 @@
 /** What a seed decides: its steps, its faults, and which changes are none. */
-import { clusterConfigSchema } from "../../../../../contract/resources/config";
-import { parseKubeObject } from "../../../../../clients/kube/objectClient";
-import { HelmRunner } from "../../../../../clients/helm/helm";
-import { encodeRelease, parseHelmRecord } from "../../../../../clients/helm/release";
-import { ProviderError } from "../../../../../base/errors";
-import { explainSeedChange, rookUpgradeSteps } from "../../../../../provider/resources/seed/report";
-import { seedReadinessGates } from "../../../../../provider/resources/seed/apply";
-import { workloadsOfRelease } from "../../../../../provider/resources/seed/look";
+import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
+import { parseKubeObject } from "../../../../../src/clients/kube/objectClient";
+import { HelmRunner } from "../../../../../src/clients/helm/helm";
+import { encodeRelease, parseHelmRecord } from "../../../../../src/clients/helm/release";
+import { ProviderError } from "../../../../../src/base/errors";
+import { explainSeedChange, rookUpgradeSteps } from "../../../../../src/provider/resources/seed/report";
+import { seedReadinessGates } from "../../../../../src/provider/resources/seed/apply";
+import { workloadsOfRelease } from "../../../../../src/provider/resources/seed/look";
 import {
   checkSeedInputs,
   findSeedHelmRelease,
   seedReleaseStatus,
   nextHelmStep,
-} from "../../../../../provider/resources/seed/state";
-import { inputs } from "../../../../../contract/resources/seed";
-import type { Inputs } from "../../../../../provider/resources/seed/state";
-import { helmSeedResource } from "../../../../../provider/resources/seed";
-import { toPropertyMap } from "../../../../../base/wire";
-import { withPulumiLifecycle } from "../../../../../provider/lifecycle/lifecycle";
+} from "../../../../../src/provider/resources/seed/state";
+import { inputs } from "../../../../../src/contract/resources/seed";
+import type { Inputs } from "../../../../../src/provider/resources/seed/state";
+import { helmSeedResource } from "../../../../../src/provider/resources/seed";
+import { toPropertyMap } from "../../../../../src/base/wire";
+import { withPulumiLifecycle } from "../../../../../src/provider/lifecycle/lifecycle";
 import { contextOf } from "../../context";
-import { nodesExpectedDown } from "../../../../../provider/resources/member/view";
+import { nodesExpectedDown } from "../../../../../src/provider/resources/member/view";
 
 const REPOSITORY = { kind: "repository", url: "https://x", name: "demo", version: "1.0.0" };
 

@@ -1,6 +1,6 @@
 /** A seed and Flux, against an API in memory. tests/kube/handOver.test.ts has a real one. */
-import { InitFailed, ProviderError } from "../../../../../base/errors";
-import { ROOT_KUSTOMIZATION_PATH } from "../../../../../clients/flux/fluxObjects";
+import { InitFailed, ProviderError } from "../../../../../src/base/errors";
+import { ROOT_KUSTOMIZATION_PATH } from "../../../../../src/clients/flux/fluxObjects";
 import { FakeSeeds, RECORDED, WANTED, bound, diff } from "./fakeSeeds";
 
 const FLUXS = { ...RECORDED, owner: "flux", status: "handed over", adopted: true };

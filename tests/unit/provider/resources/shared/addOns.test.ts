@@ -1,5 +1,5 @@
 /** The warning about an add-on whose pods are not ready. */
-import { warnOfUnready } from "../../../../../provider/resources/shared/addOns";
+import { warnOfUnready } from "../../../../../src/provider/resources/shared/addOns";
 
 const node = (name: string, status: string) => ({
   metadata: { name },

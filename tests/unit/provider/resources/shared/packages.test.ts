@@ -1,5 +1,5 @@
 import * as fc from "fast-check";
-import { packageDiffText } from "../../../../../provider/resources/shared/packages";
+import { packageDiffText } from "../../../../../src/provider/resources/shared/packages";
 
 const packages = fc.dictionary(
   fc.oneof(fc.constantFrom("hello", "jq", "constructor"), fc.stringMatching(/^[a-z][a-z0-9-]*$/)),

@@ -1,8 +1,8 @@
 /** How long hosts and VMs wait for those before them. */
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { TaskLimiter } from "../../../../../base/limit";
-import { inHostSlot } from "../../../../../provider/resources/nixosSystem/switch";
-import { withLimit } from "../../../../../provider/resources/shared/slots";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { TaskLimiter } from "../../../../../src/base/limit";
+import { inHostSlot } from "../../../../../src/provider/resources/nixosSystem/switch";
+import { withLimit } from "../../../../../src/provider/resources/shared/slots";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 

@@ -1,8 +1,8 @@
 /** When a VM asks the LAN and looks for writers of its images, and which answers count. */
-import { inputs, outputs } from "../../../../../contract/resources/microVm";
-import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../../base/ownership";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { refuseVmConflicts } from "../../../../../provider/resources/vm/beforeStart";
+import { inputs, outputs } from "../../../../../src/contract/resources/microVm";
+import { makeOwnershipRecord, ownershipRecordPrefix } from "../../../../../src/base/ownership";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { refuseVmConflicts } from "../../../../../src/provider/resources/vm/beforeStart";
 import { vm } from "../../../../grpc/inputs";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";

@@ -1,10 +1,10 @@
 /** The run is cancelled while a guest switches to a new system. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseGuestFacts } from "../../../../../clients/host/facts/guestFacts";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import type { ScriptStage } from "../../../../../clients/ssh/exec";
-import { switchGuestLive } from "../../../../../provider/resources/vm/liveSwitch";
-import type { State } from "../../../../../provider/resources/vm/state";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseGuestFacts } from "../../../../../src/clients/host/facts/guestFacts";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import type { ScriptStage } from "../../../../../src/clients/ssh/exec";
+import { switchGuestLive } from "../../../../../src/provider/resources/vm/liveSwitch";
+import type { State } from "../../../../../src/provider/resources/vm/state";
 import { urn } from "../../../../grpc/providerProcess";
 import { guestFacts, vmFacts } from "../../../../grpc/vmFacts";
 import { runningVm, siteVm } from "./changedVm";

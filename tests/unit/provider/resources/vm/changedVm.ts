@@ -1,6 +1,6 @@
 /** A VM that runs runner and system `a`, while the site has `b`, on the same hardware. */
-import { inputs, outputs } from "../../../../../contract/resources/microVm";
-import type { VmSpec, State } from "../../../../../provider/resources/vm/state";
+import { inputs, outputs } from "../../../../../src/contract/resources/microVm";
+import type { VmSpec, State } from "../../../../../src/provider/resources/vm/state";
 
 export const path = (name: string): string => `/nix/store/${"0".repeat(32)}-${name}`;
 

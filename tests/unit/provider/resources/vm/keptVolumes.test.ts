@@ -1,7 +1,7 @@
 /** Which volumes a preview reports as kept, because their VM runs with them. */
-import { makeOwnershipRecord } from "../../../../../base/ownership";
-import { warnOfKeptVolumes } from "../../../../../provider/resources/vm/keptVolumes";
-import type { VmSpec } from "../../../../../provider/resources/vm/state";
+import { makeOwnershipRecord } from "../../../../../src/base/ownership";
+import { warnOfKeptVolumes } from "../../../../../src/provider/resources/vm/keptVolumes";
+import type { VmSpec } from "../../../../../src/provider/resources/vm/state";
 import { runningVm, siteVm } from "./changedVm";
 import { contextOf } from "../../context";
 

@@ -1,5 +1,5 @@
 /** What the plan says about a change of `cluster.mirrors`. */
-import { explainVmChange } from "../../../../../provider/resources/vm/decision";
+import { explainVmChange } from "../../../../../src/provider/resources/vm/decision";
 import { runningVm, siteVm } from "./changedVm";
 
 const mirrors = { "docker.io": "http://a" };

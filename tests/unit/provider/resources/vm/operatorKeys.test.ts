@@ -1,9 +1,9 @@
 /** A change of ssh.operatorKeys must not lock the provider out of a guest. */
-import { inputs } from "../../../../../contract/resources/microVm";
-import { refuseOperatorKeyLoss } from "../../../../../provider/resources/vm/operatorKeys";
+import { inputs } from "../../../../../src/contract/resources/microVm";
+import { refuseOperatorKeyLoss } from "../../../../../src/provider/resources/vm/operatorKeys";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../clients/ssh/ownKeys", () => ({
+jest.mock("../../../../../src/clients/ssh/ownKeys", () => ({
   offeredPublicKeys: () => Promise.resolve(["OWN"]),
 }));
 

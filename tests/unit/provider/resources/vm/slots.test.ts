@@ -1,10 +1,10 @@
 /** A VM that waits for its slot on the host: the cluster may change meanwhile. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { Wait } from "../../../../../base/wait";
-import { activate } from "../../../../../provider/resources/vm/activation";
-import { inputs } from "../../../../../contract/resources/microVm";
-import { microVmState } from "../../../../../provider/resources/vm/state";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { Wait } from "../../../../../src/base/wait";
+import { activate } from "../../../../../src/provider/resources/vm/activation";
+import { inputs } from "../../../../../src/contract/resources/microVm";
+import { microVmState } from "../../../../../src/provider/resources/vm/state";
 import { vm } from "../../../../grpc/inputs";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";

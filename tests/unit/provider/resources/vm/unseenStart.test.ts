@@ -1,16 +1,16 @@
 /** A guest that nobody could look at in time is not rolled back for that. */
-import { ProviderError } from "../../../../../base/errors";
-import { parseHostFacts } from "../../../../../clients/host/facts/hostFacts";
-import { awaitGuestSsh } from "../../../../../clients/host/guest";
-import type { Context } from "../../../../../provider/lifecycle/resource";
-import { settleVmStart } from "../../../../../provider/resources/vm/start";
-import type { State } from "../../../../../provider/resources/vm/state";
+import { ProviderError } from "../../../../../src/base/errors";
+import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
+import { awaitGuestSsh } from "../../../../../src/clients/host/guest";
+import type { Context } from "../../../../../src/provider/lifecycle/resource";
+import { settleVmStart } from "../../../../../src/provider/resources/vm/start";
+import type { State } from "../../../../../src/provider/resources/vm/state";
 import { urn } from "../../../../grpc/providerProcess";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { runningVm, siteVm } from "./changedVm";
 import { contextOf } from "../../context";
 
-jest.mock("../../../../../clients/host/guest");
+jest.mock("../../../../../src/clients/host/guest");
 
 const HOUR_MS = 3_600_000;
 const hostKey = "ssh-ed25519 AAAA";

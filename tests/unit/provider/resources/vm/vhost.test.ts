@@ -1,11 +1,11 @@
 /** vhost-net changes the runner, but neither the system nor the hash of the hardware. */
-import { microVmDrift } from "../../../../../provider/resources/microVm";
-import { vmChange } from "../../../../../provider/resources/k0sNode/vm";
+import { microVmDrift } from "../../../../../src/provider/resources/microVm";
+import { vmChange } from "../../../../../src/provider/resources/k0sNode/vm";
 import {
   decideVmEffect,
   explainVmChange,
   planVmChange,
-} from "../../../../../provider/resources/vm/decision";
+} from "../../../../../src/provider/resources/vm/decision";
 import { path, runningVm, siteVm } from "./changedVm";
 
 const before = siteVm({ runner: path("runner-a"), toplevel: path("system-a") });

@@ -1,0 +1,93 @@
+/**
+ * The rule of ESLint that says what imports what. A layer has its folder in src/, and one of the
+ * same name in each feature: src/clients/ and src/backups/clients/ are both of the layer `clients`.
+ */
+import { dirname, join, relative } from "node:path";
+
+const ROOT = join(import.meta.dirname, "..", "..");
+const LOW = ["clients", "base", "contract"];
+const READERS = ["evaluation", "gitops", "site", ...LOW];
+
+/** The other layers that each layer may import. */
+const MAY_IMPORT = {
+  cli: ["commands", ...READERS],
+  commands: ["components", "provider", "observation", ...READERS],
+  components: READERS,
+  provider: ["observation", ...LOW],
+  // It is bundled for the workers, which have neither SSH nor Pulumi.
+  agent: LOW,
+  observation: LOW,
+  evaluation: ["site", ...LOW],
+  gitops: ["site", ...LOW],
+  site: LOW,
+  clients: ["base", "contract"],
+  base: ["contract"],
+  contract: [],
+};
+
+/** In the core, such a folder imports only those after it. All other folders come before them. */
+const ORDER = {
+  commands: "deploy erase machines forge lock ending plan status stack pulumi terminal".split(" "),
+  provider: ["protocol", "commands", "resources", "lifecycle", "rollout"],
+  clients: ["k0s", "kube", "host", "ssh"],
+};
+
+/** A command that needs more of a resource gets it through provider/commands/. */
+const PROVIDER_FOR_COMMANDS = /^(commands\/.*|lifecycle\/(pool|resource))$/;
+
+/** The folders of provider/resources that all resources may import. */
+const COMMON = ["vm", "member", "move", "shared"];
+/** The other folders there that one may import, because it works on the same object. */
+const BUILDS_ON = {
+  hypervisorReboot: ["nixosSystem"],
+  nixosSystem: ["hypervisor"],
+  k0sCluster: ["k0sNode"],
+  gitSeed: ["flux"],
+  seed: ["gitSeed"],
+};
+
+/** `layer` is undefined outside the product. `below`: the rest of the path, in parts. */
+function locate(file) {
+  const parts = relative(ROOT, file).replace(/\.[jt]s$/, "").split("/");
+  if (parts[0] !== "src" && parts[0] !== "components") return { below: parts };
+  if (parts[0] === "src") parts.shift();
+  const feature = parts[0] in MAY_IMPORT ? undefined : parts.shift();
+  return { feature, layer: parts.shift(), below: parts };
+}
+
+function isAllowedInCore(from, to) {
+  if (from.layer !== to.layer) {
+    return to.layer !== "provider" || PROVIDER_FOR_COMMANDS.test(to.below.join("/"));
+  }
+  const [folder, resource] = from.below;
+  const [otherFolder, other] = to.below;
+  if (folder === "resources" && otherFolder === folder && from.below[2] && to.below[2]) {
+    const common = resource === "shared" ? [] : COMMON;
+    return [resource, ...common, ...(BUILDS_ON[resource] ?? [])].includes(other);
+  }
+  const order = ORDER[from.layer] ?? [];
+  return to.below.length === 1 || order.indexOf(folder) <= order.indexOf(otherFolder);
+}
+
+function isAllowed(from, to) {
+  if (from.layer !== to.layer && !MAY_IMPORT[from.layer]?.includes(to.layer)) return false;
+  return from.feature !== undefined || to.feature !== undefined || isAllowedInCore(from, to);
+}
+
+export const layers = {
+  create(context) {
+    const from = locate(context.filename);
+    const check = ({ source }) => {
+      if (!String(source?.value).startsWith(".")) return;
+      if (isAllowed(from, locate(join(dirname(context.filename), source.value)))) return;
+      context.report({ node: source, message: "CONTRIBUTING.md says what imports what." });
+    };
+    return {
+      ImportDeclaration: check,
+      ExportNamedDeclaration: check,
+      ExportAllDeclaration: check,
+      ImportExpression: check,
+      TSImportType: check,
+    };
+  },
+};

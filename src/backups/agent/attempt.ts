@@ -1,0 +1,200 @@
+/** One attempt to back up the PVCs that a namespace has on this worker. Each gets a receipt. */
+import { randomBytes } from "node:crypto";
+import { errorWithoutRemedy } from "../../base/errors";
+import type { ClaimOutcome } from "../clients/agent";
+import type { PlacedClaim } from "../clients/placement";
+import { claimPathInSnapshot, readSnapshotTags } from "../clients/receipts";
+import type { ListedSnapshot } from "../clients/receipts";
+import { getPvc, pvcTitle } from "../../clients/kube/volumes";
+import type { KubePvc } from "../../clients/kube/volumes";
+import {
+  CLAIM_ACCEPTED,
+  CLAIM_DATA_SINCE,
+  MOVED_FROM,
+  REATTACHED,
+} from "../contract/pvcBackups";
+import { findDamageInBackup } from "./check/damage";
+import { withWorkerLock } from "./lock";
+import { captureMoment } from "./moment/capture";
+import type { Captured, CaptureVolume } from "./moment/job";
+import { whileFrozen } from "./moment/pause";
+import { nameSquashedRoot } from "./mounted";
+import { readExcludeOptions } from "./options";
+import { VolumeReplaced, saveFiles, saveReceipt } from "./pass";
+import type { AttemptSettings } from "./pass";
+import { clearViewPlace, withViewPlaces } from "./places";
+import { openVolumeDirectory } from "./volumes";
+import type { Worker } from "./worker";
+import { listWriters, requireLocalWriters } from "./writers";
+
+const MAX_CAUSE_LENGTH = 300;
+
+export interface ClaimToBackUp extends PlacedClaim {
+  /** Its snapshots and receipts in the bucket. */
+  listed: readonly ListedSnapshot[];
+}
+
+/** The share of one PVC in the attempt. */
+interface Part extends ClaimToBackUp {
+  settings: AttemptSettings;
+  captured?: Captured | undefined;
+  pauseMs?: number;
+}
+
+/** A PVC that is deleted or gets another volume meanwhile has no outcome. */
+export async function backUpTogether(
+  worker: Worker,
+  claims: readonly ClaimToBackUp[],
+  ofRun: AttemptSettings["tags"],
+): Promise<ClaimOutcome[]> {
+  const shared = { ...ofRun, attempt: randomBytes(8).toString("hex"), node: worker.node };
+  const parts: Part[] = [];
+  for (const one of claims) {
+    const claim = await readIfStillBound(worker, one);
+    if (claim !== undefined) parts.push(beginPart(worker, { ...one, claim }, shared));
+  }
+  await captureParts(worker, parts);
+  const outcomes: ClaimOutcome[] = [];
+  for (const part of parts) outcomes.push(...(await endPart(worker, part)));
+  return outcomes;
+}
+
+async function readIfStillBound(
+  { objects }: Worker,
+  { claim, volume }: PlacedClaim,
+): Promise<KubePvc | undefined> {
+  const now = await getPvc(objects, claim.metadata);
+  return now?.spec.volumeName === volume.metadata.name ? now : undefined;
+}
+
+function beginPart(worker: Worker, target: ClaimToBackUp, shared: AttemptSettings["tags"]): Part {
+  const { metadata } = target.claim;
+  const settings: AttemptSettings = {
+    claim: metadata,
+    tags: { ...shared, ...describeVolume(target) },
+    excludes: readExcludeOptions(metadata.annotations).words,
+    parent: chooseParent(target),
+    // While the API is down, nothing is restored, and the work of hours must not be lost.
+    isReplaced: () =>
+      readIfStillBound(worker, target).then(
+        (claim) => claim === undefined,
+        () => false,
+      ),
+  };
+  return { ...target, settings };
+}
+
+/** The fields by which backups/clients/history.ts tells the volumes of a PVC apart. */
+function describeVolume({
+  claim: { metadata, spec },
+  volume,
+}: PlacedClaim): AttemptSettings["tags"] {
+  const accepted = metadata.annotations[CLAIM_ACCEPTED];
+  const isChosen =
+    REATTACHED in metadata.annotations || CLAIM_DATA_SINCE in volume.metadata.annotations;
+  return {
+    volume: spec.volumeName,
+    from: volume.metadata.annotations[MOVED_FROM],
+    since: metadata.creationTimestamp,
+    accepted: String(accepted !== undefined || isChosen),
+    // After a restore, the annotation has no time.
+    chosen: Number.isNaN(Date.parse(accepted ?? "")) ? undefined : accepted,
+  };
+}
+
+/** restic compares inodes, so only a snapshot of the volume's live files saves it any reading. */
+function chooseParent({ claim, listed }: ClaimToBackUp): string | undefined {
+  const isUsable = (one: ListedSnapshot): boolean => {
+    const { read, volume = claim.spec.volumeName } = readSnapshotTags(one);
+    const isData = one.paths.includes(claimPathInSnapshot(claim.metadata.name));
+    return isData && read !== "moment" && volume === claim.spec.volumeName;
+  };
+  return listed
+    .filter(isUsable)
+    .sort((a, b) => Date.parse(a.time) - Date.parse(b.time))
+    .at(-1)?.id;
+}
+
+function toFailure({ signal }: Worker, error: unknown): Captured {
+  signal.throwIfAborted();
+  return { fault: "error", cause: errorWithoutRemedy(error) };
+}
+
+type OpenPart = CaptureVolume & { part: Part; close: () => Promise<unknown> };
+
+async function openPart(worker: Worker, part: Part): Promise<OpenPart> {
+  const { settings, volume } = part;
+  const place = await clearViewPlace(worker, volume);
+  return {
+    ...(await openVolumeDirectory(worker, volume)),
+    part,
+    place,
+    excludes: settings.excludes,
+    save: (request) => saveFiles(worker, settings, request),
+    requirePausable: () => requireLocalWriters(worker, settings.claim),
+  };
+}
+
+/** Gives each part its `captured`. */
+async function captureParts(worker: Worker, parts: readonly Part[]): Promise<void> {
+  const volumes: OpenPart[] = [];
+  try {
+    for (const part of parts) {
+      await openPart(worker, part).then(
+        (opened) => volumes.push(opened),
+        (error: unknown) => (part.captured = toFailure(worker, error)),
+      );
+    }
+    const results = await captureMoment({
+      volumes,
+      signal: worker.signal,
+      whilePaused: (busy, work) => whilePartsPaused(worker, busy, work),
+      withPlaces: withViewPlaces,
+    });
+    for (const [{ part, directory }, { cause, ...captured }] of results) {
+      part.captured = { ...captured, ...(cause && { cause: nameSquashedRoot(directory, cause) }) };
+    }
+  } finally {
+    // The timer deletes a holder that is left.
+    await Promise.allSettled(volumes.map(({ close }) => close()));
+  }
+}
+
+/** Two pauses at once would lengthen each other. */
+function whilePartsPaused<T>(
+  worker: Worker,
+  volumes: readonly OpenPart[],
+  work: (limit: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const claims = volumes.map(({ part }) => part.settings.claim);
+  const onThaw = (ms: number): void => {
+    for (const { part } of volumes) part.pauseMs = (part.pauseMs ?? 0) + ms;
+  };
+  return withWorkerLock(worker, "pause", async () =>
+    whileFrozen(await listWriters(worker, claims), { signal: worker.signal, onThaw }, work),
+  );
+}
+
+async function findFault(worker: Worker, { claim, captured = {} }: Part): Promise<Captured> {
+  if (captured.fault !== undefined || captured.snapshot === undefined) return captured;
+  const cause = readExcludeOptions(claim.metadata.annotations).fault;
+  if (cause !== undefined) return { fault: "annotation", cause };
+  return (await findDamageInBackup(worker, captured.snapshot)) ?? {};
+}
+
+async function endPart(worker: Worker, part: Part): Promise<ClaimOutcome[]> {
+  const { claim, settings, captured, pauseMs } = part;
+  const { kind: read, moment } = captured ?? {};
+  const { fault, cause } = await findFault(worker, part);
+  const ofSnapshot = fault === undefined ? "complete" : "incomplete";
+  const result = read === undefined ? "failed" : ofSnapshot;
+  const outcome = { claim: pvcTitle(claim.metadata), result, fault, cause, pauseMs } as const;
+  try {
+    const fields = { read, moment: moment?.toISOString(), result, fault };
+    await saveReceipt(worker, settings, { ...fields, cause: cause?.slice(0, MAX_CAUSE_LENGTH) });
+    return [outcome];
+  } catch (error) {
+    if (error instanceof VolumeReplaced) return [];
+    return [{ ...outcome, result: "failed", ...toFailure(worker, error) }];
+  }
+}

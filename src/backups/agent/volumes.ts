@@ -1,0 +1,99 @@
+/** Finds the files of a volume on this worker. */
+import { existsSync, readFileSync } from "node:fs";
+import { ProviderError } from "../../base/errors";
+import { PollAgain, poll, within } from "../../base/wait";
+import { buildHolderSpec } from "../clients/holder";
+import { podApiPath, podsApiPath } from "../../clients/kube/podPaths";
+import { getPvc, localVolumePath, mountedClaims } from "../../clients/kube/volumes";
+import type { PersistentVolume } from "../../clients/kube/volumes";
+import { HOLDER_LABEL } from "../contract/backups";
+import { ifWorkerLockIsFree } from "./lock";
+import type { Worker } from "./worker";
+
+const MOUNT_SECONDS = 300;
+const WATCH_MS = 250;
+
+const listMounts = (): string[] =>
+  readFileSync("/proc/self/mounts", "utf8")
+    .split("\n")
+    .map((line) => line.split(" ")[1] ?? "");
+
+/** Where the kubelet has mounted a volume of the network. `pod`: the UID. Default: any pod. */
+function findMount({ metadata }: PersistentVolume, pod?: string): string | undefined {
+  return listMounts().find((place) => {
+    const [, uid, name] =
+      /\/kubelet\/pods\/([^/]+)\/volumes\/[^/]+\/([^/]+)(\/mount)?$/.exec(place) ?? [];
+    return name === metadata.name && uid === (pod ?? uid);
+  });
+}
+
+/** The directory of a volume. Waits until the kubelet has mounted one of the network. */
+export function awaitVolumeDirectory(
+  { node, signal }: Worker,
+  volume: PersistentVolume,
+  pod?: string,
+): Promise<string> {
+  const { name } = volume.metadata;
+  const local = localVolumePath(volume);
+  if (local !== undefined && !existsSync(local)) {
+    throw new ProviderError("operation", `${node} does not have its directory ${local}`);
+  }
+  const late = new ProviderError("deadline", `${node} has not mounted the volume ${name} in time`);
+  const pace = { ...within({ deadline: 0, signal }, MOUNT_SECONDS), name, pauseMs: 250 };
+  return poll(pace, () => Promise.resolve(local ?? findMount(volume, pod) ?? new PollAgain(late)));
+}
+
+export interface OpenVolume {
+  directory: string;
+  /** Also aborts if the volume is unmounted. */
+  signal: AbortSignal;
+  close: () => Promise<unknown>;
+}
+
+/** If no pod has the volume mounted, a holder does that until it is closed. */
+export async function openVolumeDirectory(
+  worker: Worker,
+  volume: PersistentVolume,
+): Promise<OpenVolume> {
+  const { objects, node } = worker;
+  const isLocal = localVolumePath(volume) !== undefined;
+  const { namespace, name } = volume.spec.claimRef;
+  const holder =
+    isLocal || findMount(volume) !== undefined
+      ? undefined
+      : await objects.create(podsApiPath(namespace), {
+          metadata: { generateName: "backup-holder-", labels: { [HOLDER_LABEL]: node } },
+          spec: buildHolderSpec(name, { nodeName: node, tolerations: [{ operator: "Exists" }] }),
+        });
+  let watch: NodeJS.Timeout | undefined;
+  const close = async (): Promise<void> => {
+    clearInterval(watch);
+    if (holder !== undefined) await objects.delete(podApiPath(holder), holder.metadata.uid);
+  };
+  try {
+    const directory = await awaitVolumeDirectory(worker, volume, holder?.metadata.uid);
+    // restic's own mount would keep the volume from following its pod to another worker.
+    const gone = new AbortController();
+    watch = setInterval(() => {
+      if (isLocal || listMounts().includes(directory)) return;
+      gone.abort(new Error("its volume was unmounted meanwhile"));
+    }, WATCH_MS);
+    return { directory, signal: AbortSignal.any([worker.signal, gone.signal]), close };
+  } catch (error) {
+    await close();
+    throw error;
+  }
+}
+
+/** The holder of a killed backup would keep its volume from the pods of other workers. */
+export async function deleteLeftHolders(worker: Worker): Promise<void> {
+  const { objects, node } = worker;
+  const labelSelector = `${HOLDER_LABEL}=${node}`;
+  for (const pod of await objects.list("/api/v1/pods", { labelSelector })) {
+    const [name = ""] = mountedClaims(pod);
+    const claim = await getPvc(objects, { ...pod.metadata, name });
+    await ifWorkerLockIsFree(worker, claim?.spec.volumeName ?? name, () =>
+      objects.delete(podApiPath(pod), pod.metadata.uid),
+    );
+  }
+}

@@ -1,0 +1,69 @@
+/** Reads the backups in the bucket, and what the cluster has recorded about them. */
+import { ProviderError, errorText, hasReason } from "../../base/errors";
+import { asUnread } from "../../base/reading";
+import type { UnreadPart } from "../../base/reading";
+import { within } from "../../base/wait";
+import { readCheckResult, readClusterUpload } from "../clients/check";
+import type { BackupCheckResult, ClusterBackupUpload } from "../clients/check";
+import type { InstalledBackups } from "../clients/installation";
+import { judgeClaimBackups } from "../clients/judge";
+import type { ClaimBackups } from "../clients/judge";
+import type { StoredSnapshot } from "../clients/receipts";
+import { adviseOnBucket } from "../clients/resticErrors";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
+import type { ObjectApi } from "../../clients/kube/objectClient";
+import { listPersistentVolumes, listVolumeClaims } from "../../clients/kube/volumes";
+import { listBucketSnapshots, openBackupAgents } from "./agent";
+import type { ReadContext } from "../../observation/connections";
+
+/** A bucket that cannot be read is added to `gaps`, and the result then has no faults. */
+export async function observeClaimBackups(
+  context: ReadContext,
+  objects: ObjectApi,
+  settings: InstalledBackups,
+  gaps: UnreadPart[],
+  now: number,
+): Promise<ClaimBackups> {
+  const [snapshots, claims, volumes] = await Promise.all([
+    listSnapshots(context).catch((error: unknown) => void gaps.push(describeUnreadBucket(error))),
+    listVolumeClaims(objects),
+    listPersistentVolumes(objects),
+  ]);
+  return judgeClaimBackups({ settings, claims, volumes, snapshots }, now);
+}
+
+async function listSnapshots(context: ReadContext): Promise<StoredSnapshot[]> {
+  try {
+    return await listBucketSnapshots(openBackupAgents(within(context, ANSWER_SECONDS)));
+  } catch (error) {
+    const lacksAgent = hasReason(error, "foreign");
+    if (!lacksAgent || context.listSnapshotsHere === undefined) throw error;
+    return context.listSnapshotsHere();
+  }
+}
+
+function describeUnreadBucket(error: unknown): UnreadPart {
+  const { what, remedy } =
+    error instanceof ProviderError ? error : { what: errorText(error), remedy: undefined };
+  return asUnread({ part: "the bucket", reason: what, remedy: remedy ?? adviseOnBucket(what) });
+}
+
+export interface DailyCheck extends Pick<
+  InstalledBackups,
+  "created" | "checkSchedule" | "clusterSchedule"
+> {
+  /** Absent before the first check has ended. */
+  result?: BackupCheckResult | undefined;
+  upload?: ClusterBackupUpload | undefined;
+}
+
+export async function observeDailyCheck(
+  objects: ObjectApi,
+  { created, checkSchedule, clusterSchedule }: InstalledBackups,
+): Promise<DailyCheck> {
+  const [result, upload] = await Promise.all([
+    readCheckResult(objects),
+    clusterSchedule === "none" ? undefined : readClusterUpload(objects),
+  ]);
+  return { created, checkSchedule, clusterSchedule, result, upload };
+}

@@ -1,0 +1,104 @@
+/** Lets the workers back up their PVCs now, side by side. */
+import { randomUUID } from "node:crypto";
+import { ProviderError } from "../../base/errors";
+import type { Limits } from "../../base/wait";
+import { claimOutcome } from "../clients/agent";
+import type { BackupRunRequest, ClaimOutcome } from "../clients/agent";
+import { readBackupSettings } from "../clients/installation";
+import { placeClaims } from "../clients/placement";
+import type { ObjectApi } from "../../clients/kube/objectClient";
+import { pvcTitle } from "../../clients/kube/volumes";
+import type { PvcName } from "../../clients/kube/volumes";
+import { listOwedData } from "../../pvcs/clients/owed/records";
+import { BACKUP_ANNOTATION } from "../contract/backups";
+import { getOrCreate } from "../../contract/collections";
+import { ownCommand } from "../../contract/commands";
+import { continueOwedDataCommand } from "../../pvcs/contract/owedData";
+import type { OwedData } from "../../pvcs/contract/owedData";
+import { askBackupAgent } from "../observation/agent";
+import type { BackupAgents } from "../observation/agent";
+
+interface BackupWork {
+  objects: ObjectApi;
+  agents: BackupAgents;
+  call: Limits;
+}
+
+/** What one worker has done. Without an error, each of its claims has an outcome. */
+export interface WorkerBackups {
+  claims: string[];
+  outcomes: ClaimOutcome[];
+  error?: ProviderError;
+}
+
+/** Backs up all PVCs of each namespace with a selected one. Undefined without a bucket. */
+export async function backUpClaims(
+  work: BackupWork,
+  select: (claim: { metadata: PvcName }) => boolean,
+): Promise<WorkerBackups[] | undefined> {
+  const settings = await readBackupSettings(work.objects);
+  if (settings === undefined) return undefined;
+  const byNode = new Map<string | undefined, string[]>();
+  const [placed, owed] = await Promise.all([
+    placeClaims(work.objects, settings),
+    listOwedData(work.objects),
+  ]);
+  const selected = placed.map(({ claim }) => claim).filter(select);
+  const namespaces = new Set(selected.map(({ metadata }) => metadata.namespace));
+  const refused = owed
+    .filter(({ claim }) => namespaces.has(claim.namespace) || select({ metadata: claim }))
+    .map(refuseOwedClaim);
+  for (const { claim, node } of placed) {
+    if (!namespaces.has(claim.metadata.namespace)) continue;
+    const title = pvcTitle(claim.metadata);
+    if (claim.spec.volumeMode !== "Block") getOrCreate(byNode, node, () => []).push(title);
+    else if (selected.includes(claim)) refused.push(refuseBlockClaim(title));
+  }
+  const run = { key: randomUUID(), time: new Date().toISOString() };
+  const tried = await Promise.all(
+    [...byNode].map(([node, claims]) => backUpOn(work, node, claims, run)),
+  );
+  return [...tried, ...refused];
+}
+
+function refuseOwedClaim(owed: OwedData): WorkerBackups {
+  const remedy = `To bring it: ${continueOwedDataCommand(owed)}`;
+  const error = new ProviderError("input", "it waits for its data", remedy);
+  return { claims: [pvcTitle(owed.claim)], outcomes: [], error };
+}
+
+function refuseBlockClaim(claim: string): WorkerBackups {
+  const remedy =
+    "Let its app write a dump to another PVC, and give this one the annotation " +
+    `${BACKUP_ANNOTATION}: "false".`;
+  const error = new ProviderError("input", "it has volumeMode: Block, and so no files", remedy);
+  return { claims: [claim], outcomes: [], error };
+}
+
+async function backUpOn(
+  { agents, call }: BackupWork,
+  node: string | undefined,
+  claims: string[],
+  run: BackupRunRequest,
+): Promise<WorkerBackups> {
+  const remedy = `For the cause: ${ownCommand("status")}`;
+  if (node === undefined) {
+    const error = new ProviderError(
+      "operation",
+      "no ready worker is known to have the volume",
+      remedy,
+    );
+    return { claims, outcomes: [], error };
+  }
+  try {
+    const request = { task: "backup", claims, run } as const;
+    const outcomes = await askBackupAgent(agents, request, claimOutcome.array(), node);
+    const isDone = (claim: string): boolean => outcomes.some((one) => one.claim === claim);
+    if (claims.every(isDone)) return { claims, outcomes };
+    const what = `the PVC has left ${node}, or has got another volume meanwhile`;
+    return { claims, outcomes, error: new ProviderError("operation", what, "Repeat the command.") };
+  } catch (error) {
+    if (call.signal.aborted || !(error instanceof ProviderError)) throw error;
+    return { claims, outcomes: [], error };
+  }
+}

@@ -1,0 +1,180 @@
+/** The commands for backups of claims. */
+import { InvalidArgumentError, Option } from "commander";
+import type { Command } from "commander";
+import type { PvcName } from "../../clients/kube/volumes";
+import type { ClaimFilesFlags } from "../../backups/commands/pvcs/browse";
+import type { ClaimRestoreFlags } from "../../backups/commands/pvcs/restore";
+import type { ClaimMoveFlags } from "../../pvcs/commands/move/command";
+import type { PvcRescueFlags } from "../../recovery/commands/rescue/command";
+import type { JsonFlag } from "../../commands/terminal/terminal";
+import type { CliContext } from "./invocation";
+import { parseNonEmptyText } from "./values";
+
+const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
+const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
+
+export function addClaimCommands(program: Command, context: CliContext): void {
+  const { terminal, shared, withStack, end } = context;
+  const claims = program
+    .command("pvc")
+    .description("back up, restore and move PVCs, which hold the data of apps");
+  claims
+    .command("password")
+    .description("print the password that opens the backups")
+    .action(async () => {
+      const { claimsPasswordCommand } = await import("../../backups/commands/setup/secrets.js");
+      await claimsPasswordCommand(await shared());
+    });
+  claims
+    .command("backup")
+    .description("back up the PVCs now, and wait for the result")
+    .argument("[names...]", "namespaces, or PVCs as NAMESPACE/NAME; default: all", collectSelection)
+    .action(async (names: string[]) => {
+      const { claimsBackupCommand } = await import("../../backups/commands/pvcs/command.js");
+      end(await claimsBackupCommand(terminal, names, await shared()));
+    });
+  claims
+    .command("check")
+    .description("run the daily check of all backups now, and wait for the result")
+    .option("--json", "print the result as JSON")
+    .action(async (flags: JsonFlag) => {
+      const { claimsCheckCommand } = await import("../../backups/commands/pvcs/command.js");
+      end(await claimsCheckCommand(terminal, await withStack(flags)));
+    });
+  claims
+    .command("list")
+    .description("list the backups of a namespace or a PVC, or all PVCs that have backups")
+    .argument("[name]", "a namespace, or a PVC as NAMESPACE/NAME", parseSelection)
+    .option("--json", "print the result as JSON")
+    .action(async (name: PvcName | string | undefined, flags: JsonFlag) => {
+      const { claimsSnapshotsCommand } = await import("../../backups/commands/pvcs/browse.js");
+      end(await claimsSnapshotsCommand(terminal, name, await withStack(flags)));
+    });
+  claims
+    .command("files")
+    .description("list the files in a backup, or get one file or directory back")
+    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
+    .argument("[path]", "a file or directory in the PVC; default: all of it")
+    .option("--snapshot <id>", "an ID from `pvc list`; default: the last backup", parseSnapshotId)
+    .option("-o, --output <name>", "fetch it under this new name", parseNonEmptyText)
+    .addOption(new Option("--put-back", "put it back into the PVC").conflicts("output"))
+    .option("-y, --yes", "do not ask before --put-back replaces it")
+    .addOption(new Option("--json", "print the list as JSON").conflicts(["output", "putBack"]))
+    .action(async (name: PvcName, path: string | undefined, flags: Partial<ClaimFilesFlags>) => {
+      const { claimFilesCommand } = await import("../../backups/commands/pvcs/browse.js");
+      end(await claimFilesCommand(terminal, name, path ?? "", await withStack(flags)));
+    });
+  claims
+    .command("restore")
+    .description(
+      "take a namespace or a PVC back to a backup, or give it the data that it waits for",
+    )
+    .argument("<names...>", "namespaces, or PVCs as NAMESPACE/NAME", collectSelection)
+    .option(
+      "--to <run>",
+      'for a namespace: an ID from `pvc list`, or a time in UTC such as "2027-01-31 02:15"',
+      parseNonEmptyText,
+    )
+    .option(
+      "--snapshot <id>",
+      "an ID from `pvc list`, of any PVC; for a PVC that has lost its volume, " +
+        "the default is the last backup of that volume",
+      parseSnapshotId,
+    )
+    .option("--from <pvc>", "take the last backup of another PVC", parseClaim)
+    .option("--partial", "if the backup is damaged, restore its intact files")
+    .option("-y, --yes", "do not ask")
+    .action(async (names: string[], flags: Partial<ClaimRestoreFlags>) => {
+      const { claimsRestoreCommand } = await import("../../backups/commands/pvcs/restore.js");
+      end(await claimsRestoreCommand(terminal, names, await withStack(flags)));
+    });
+  claims
+    .command("rescue")
+    .description("fetch the last writes of a PVC from the old disks of a host that has come back")
+    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
+    .requiredOption("--host <name>", "the hypervisor; it may have forget: true", parseNonEmptyText)
+    .requiredOption("-o, --output <name>", "a new directory for the files", parseNonEmptyText)
+    .option("--volume <name>", "the directory pvc-ID, if you must choose", parseNonEmptyText)
+    .action(async (name: PvcName, flags: Pick<PvcRescueFlags, "host" | "output" | "volume">) => {
+      const { pvcRescueCommand } =
+        await import("../../recovery/commands/rescue/command.js");
+      await pvcRescueCommand(terminal, name, await withStack(flags));
+    });
+  claims
+    .command("move")
+    .description("move local PVCs to another worker; their apps are down during the copy")
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
+    .requiredOption("--to <worker>", "the VM that gets them", parseNonEmptyText)
+    .option("-y, --yes", "do not ask")
+    .action(async (names: PvcName[], flags: Pick<ClaimMoveFlags, "to" | "yes">) => {
+      const { claimsMoveCommand } = await import("../../pvcs/commands/move/command.js");
+      end(await claimsMoveCommand(terminal, names, await withStack(flags)));
+    });
+  claims
+    .command("accept")
+    .description(
+      "if you want no restore: keep the present data of a PVC, end its wait, and back it up",
+    )
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
+    .option("-y, --yes", "do not ask before a PVC starts empty")
+    .action(async (names: PvcName[], flags: { yes?: boolean }) => {
+      const { claimsAcceptCommand } = await import("../../backups/commands/pvcs/accept.js");
+      end(await claimsAcceptCommand(terminal, names, await withStack(flags)));
+    });
+  addReattachCommand(claims, context);
+}
+
+/** Adds `reattach` or `pvc reattach`. */
+export function addReattachCommand(parent: Command, context: CliContext): void {
+  const { terminal, withStack, end } = context;
+  parent
+    .command("reattach")
+    .description("give a released volume, or a directory on a worker, to its PVC or another")
+    .argument("<name>", "NAMESPACE/PVC, the volume, or a directory pvc-ID", parseNonEmptyText)
+    .argument("[more...]", "further names; the PVCs of a namespace get their volumes together")
+    .option(
+      "--pvc <pvc>",
+      "give it to this PVC (NAMESPACE/NAME), and not to the one that had it",
+      parseClaim,
+    )
+    .option("-y, --yes", "do not ask before pods restart")
+    .action(async (name: string, more: string[], flags: { yes?: boolean; pvc?: PvcName }) => {
+      const { reattachCommand } = await import("../../pvcs/commands/reattach/command.js");
+      const names = [...new Set([name, ...more])];
+      end(await reattachCommand(terminal, names, await withStack({ yes: false, ...flags })));
+    });
+}
+
+function collectSelection(text: string, earlier: string[] = []): string[] {
+  parseSelection(text);
+  return [...new Set([...earlier, text])];
+}
+
+function parseSelection(text: string): PvcName | string {
+  const name = NAMESPACE.test(text) ? text : toClaimName(text);
+  if (name !== undefined) return name;
+  throw new InvalidArgumentError("It must be a namespace, or NAMESPACE/NAME.");
+}
+
+/** Undefined unless the text has the form NAMESPACE/NAME. */
+export function toClaimName(text: string): PvcName | undefined {
+  const [namespace = "", name = "", more] = text.split("/");
+  const isClaim = NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined;
+  return isClaim ? { namespace, name } : undefined;
+}
+
+function parseClaim(text: string): PvcName {
+  const name = toClaimName(text);
+  if (name !== undefined) return name;
+  throw new InvalidArgumentError("It must be NAMESPACE/NAME, as status lists it.");
+}
+
+function collectClaim(text: string, earlier: PvcName[] = []): PvcName[] {
+  const others = earlier.filter(({ namespace, name }) => `${namespace}/${name}` !== text);
+  return [...others, parseClaim(text)];
+}
+
+function parseSnapshotId(text: string): string {
+  if (/^[0-9a-f]{8,64}$/.test(text)) return text;
+  throw new InvalidArgumentError("It must be an ID that `pvc list` lists.");
+}

@@ -1,0 +1,61 @@
+/** The commands for temporary clusters. */
+import type { Command } from "commander";
+import type { CopyFlags } from "../../temporaryClusters/commands/command";
+import type { CliContext } from "./invocation";
+import { parseNonEmptyText } from "./values";
+
+export function addCopyCommands(
+  program: Command,
+  { terminal, place, withStack, end }: CliContext,
+): void {
+  const copy = program.command("copy").description("create, list and erase temporary clusters");
+  const command = (name: string, description: string): Command =>
+    copy.command(name).description(description).option("--json", "print the result as JSON");
+  const ofHolder = (name: string, description: string): Command =>
+    command(name, description)
+      .argument(
+        "<holder>",
+        "who or what uses the cluster: any text, such as pr-17",
+        parseNonEmptyText,
+      )
+      .option("--unlock", "remove the locks that a killed command of this holder has left");
+  ofHolder(
+    "up",
+    "create a temporary cluster for a holder such as a pull request; " +
+      "if it exists, update it and extend its lifetime",
+  )
+    .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
+    .action(async (holder: string, flags: Partial<CopyFlags>) => {
+      const { copyUpCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await copyUpCommand(terminal, holder, await withStack(flags)));
+    });
+  command("list", "list the temporary clusters, their holders and when they expire").action(
+    async (flags: Partial<CopyFlags>) => {
+      const { copyListCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await copyListCommand(terminal, await withStack(flags)));
+    },
+  );
+  ofHolder("down", "erase the holder's temporary cluster, with all its data").action(
+    async (holder: string, flags: Partial<CopyFlags>) => {
+      const { copyDownCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await copyDownCommand(terminal, holder, await withStack(flags)));
+    },
+  );
+  command("sweep", "erase the expired temporary clusters").action(
+    async (flags: Partial<CopyFlags>) => {
+      const { copySweepCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await copySweepCommand(terminal, await withStack(flags)));
+    },
+  );
+  copy
+    .command("comment")
+    .description("in a workflow, report the result of the tests on the pull request")
+    .argument("<up>", "the outcome of copy up: success, failure, cancelled or skipped")
+    .argument("<test>", "the outcome of the tests")
+    .argument("<down>", "the outcome of copy down")
+    .option("--account <name>", "owner of the comment; default: the token's account")
+    .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
+      const { copyCommentCommand } = await import("../../temporaryClusters/commands/comment.js");
+      end(await copyCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
+    });
+}

@@ -1,0 +1,83 @@
+/** Gives the volumes of claims the reclaim policy Retain. */
+import { FORMER_RECLAIM_LABEL, isToRetain } from "../contract/retention";
+import { ifNotFound } from "../../clients/kube/failure";
+import type { ObjectApi } from "../../clients/kube/objectClient";
+import {
+  claimLifetime,
+  pvcTitle,
+  isEphemeralClaim,
+  isVolumeReleased,
+  hasRetainPolicy,
+  listVolumeClaims,
+  listPersistentVolumes,
+  patchObject,
+  pvApiPath,
+} from "../../clients/kube/volumes";
+import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
+
+export interface Coverage {
+  /** The volumes that would be erased with their claim, although nobody wants that. */
+  uncovered: PersistentVolume[];
+  /** The UIDs of the claims that end with their pod or job. */
+  ephemeral: string[];
+}
+
+/**
+ * Finds the volumes to retain. Only its claim shows whether a volume is ephemeral. So this lists
+ * the claims too, unless each volume is retained already or has one of the `known` claims.
+ */
+export async function readCoverage(
+  objects: ObjectApi,
+  known: readonly string[] = [],
+): Promise<Coverage> {
+  const volumes = (await listPersistentVolumes(objects)).filter(endsWithClaim);
+  const uids = volumes.map(({ spec }) => spec.claimRef.uid).sort();
+  if (uids.every((uid) => known.includes(uid))) return { uncovered: [], ephemeral: uids };
+  return coverageOf(volumes, await listVolumeClaims(objects));
+}
+
+const endsWithClaim = (volume: PersistentVolume): boolean =>
+  volume.spec.claimRef.uid !== "" && !isVolumeReleased(volume) && !hasRetainPolicy(volume);
+
+/** Finds the volumes that would be erased with their claims, and the ephemeral claims. Pure. */
+export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc[]): Coverage {
+  const byUid = new Map(claims.map((claim) => [claim.metadata.uid, claim]));
+  const coverage: Coverage = { uncovered: [], ephemeral: [] };
+  for (const volume of volumes.filter(endsWithClaim)) {
+    const claim = byUid.get(volume.spec.claimRef.uid);
+    // The claim was deleted a moment ago, or it has got another volume.
+    if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
+      continue;
+    if (isEphemeralClaim(claim)) coverage.ephemeral.push(claim.metadata.uid);
+    const { annotations } = claim.metadata;
+    if (isToRetain(volume.metadata.labels, { ...claimLifetime(claim), annotations })) {
+      coverage.uncovered.push(volume);
+    }
+  }
+  coverage.ephemeral.sort();
+  return coverage;
+}
+
+export const pvClaimNames = (volumes: readonly PersistentVolume[]): string[] =>
+  volumes.map(({ spec }) => pvcTitle(spec.claimRef)).sort();
+
+/** Retains the volumes that are uncovered. Returns what it found before. */
+export async function retainVolumes(objects: ObjectApi): Promise<Coverage> {
+  const coverage = await readCoverage(objects);
+  for (const volume of coverage.uncovered) await setRetainPolicy(objects, volume);
+  return coverage;
+}
+
+/** Retains one volume. A volume that the user has retained does not get our label. */
+export async function setRetainPolicy(
+  objects: ObjectApi,
+  volume: PersistentVolume,
+  annotations: Readonly<Record<string, string>> = {},
+): Promise<void> {
+  const policy = volume.spec.persistentVolumeReclaimPolicy;
+  const labels = hasRetainPolicy(volume) ? {} : { [FORMER_RECLAIM_LABEL]: policy };
+  await patchObject(objects, pvApiPath(volume), {
+    metadata: { labels, annotations },
+    spec: { persistentVolumeReclaimPolicy: "Retain" },
+  }).catch(ifNotFound(undefined));
+}

@@ -1,0 +1,70 @@
+/**
+ * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
+ * it to find the claims that a commit deletes, and those that are still in use. Pure.
+ */
+import { isScratchData } from "../contract/retention";
+import type { ClaimLifetime } from "../contract/retention";
+import { dig, isJsonMap, listAt, textAt } from "../../gitops/tree/json";
+import type { Json, JsonMap } from "../../gitops/tree/json";
+import { kubeKey } from "../../gitops/tree/objects";
+import { isKind } from "../../gitops/forecast/inventory";
+import type { KubeKind } from "../../gitops/forecast/inventory";
+
+export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
+
+export const pvcLifetime = (claim: JsonMap): ClaimLifetime => ({
+  className: textAt(claim, "spec", "storageClassName"),
+  owners: listAt(claim, "metadata", "ownerReferences").map((owner) => ({
+    apiVersion: textAt(owner, "apiVersion"),
+    kind: textAt(owner, "kind"),
+  })),
+});
+
+/** Whether the data of the claim ends with its pod or its job. */
+export const isEphemeralPvc = (claim: JsonMap): boolean => isScratchData(pvcLifetime(claim));
+
+/** Whether the object is a StatefulSet that deletes the claims of the pods that it removes. */
+export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>
+  isKind(kubeKey(object), STATEFUL_SET) &&
+  textAt(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") === "Delete";
+
+/** More replicas than any cluster runs. A typo must not exhaust the memory. */
+const MAX_REPLICAS = 10_000;
+
+/**
+ * The names of the claims of a StatefulSet's current replicas. `data-db-2` is from the template
+ * `data` of the set `db`, and is in use with three replicas, but not with two.
+ */
+export function listPvcsOfReplicas(statefulSet: JsonMap): string[] {
+  const first = Number(dig(statefulSet, "spec", "ordinals", "start") ?? 0);
+  const length = Math.min(Number(dig(statefulSet, "spec", "replicas") ?? 1), MAX_REPLICAS);
+  return listAt(statefulSet, "spec", "volumeClaimTemplates").flatMap((template) => {
+    const prefix = `${textAt(template, "metadata", "name")}-${kubeKey(statefulSet).name}`;
+    return Array.from({ length }, (_, index) => `${prefix}-${first + index}`);
+  });
+}
+
+export const isPvcOfReplica = (statefulSet: JsonMap, claim: string): boolean =>
+  listPvcsOfReplicas(statefulSet).includes(claim);
+
+/** Whether the pods of a workload, or of a custom resource with a template, mount the claim. */
+export function mountsPvc(object: JsonMap, claim: string): boolean {
+  if (isKind(kubeKey(object), STATEFUL_SET) && isPvcOfReplica(object, claim)) return true;
+  return hasEntry(dig(object, "spec"), /^claimName$/, claim);
+}
+
+/** Whether the values of a chart name the claim, as `persistence.existingClaim` does. */
+export const valuesMountPvc = (values: JsonMap, claim: string): boolean =>
+  hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
+
+/**
+ * Whether a key that matches `key` has the value `text`, at any depth. This finds the name of a
+ * claim without a schema. It skips sections with `enabled: false`, which mount nothing.
+ */
+function hasEntry(value: Json | undefined, key: RegExp, text: string): boolean {
+  if (Array.isArray(value)) return value.some((item) => hasEntry(item, key, text));
+  if (!isJsonMap(value) || value["enabled"] === false) return false;
+  return Object.entries(value).some(
+    ([name, inner]) => (inner === text && key.test(name)) || hasEntry(inner, key, text),
+  );
+}

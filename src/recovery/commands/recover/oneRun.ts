@@ -1,0 +1,106 @@
+/**
+ * Gives the lost PVCs of a namespace the backups of one run, so that their app comes back whole.
+ * Pure.
+ *
+ *     Monday    db complete   uploads complete      <- both get this run,
+ *     Tuesday   db complete   uploads incomplete    <- and the plan names the newer backup of db
+ */
+import { DAY_MS } from "../../../base/wait";
+import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
+import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { BackedUpClaim } from "../../../backups/clients/renames";
+import {
+  describeRunMoments,
+  formatSpread,
+  listBackupRuns,
+  snapshotMoment,
+} from "../../../backups/clients/runs";
+import type { BackupRun } from "../../../backups/clients/runs";
+import { splitPvcTitle } from "../../../clients/kube/volumes";
+import { list } from "../../../contract/plural";
+import { isClaimCertain, namespaceOfClaim } from "./pvcFacts";
+import type { ClaimFacts, ClaimFate, RestoreFate } from "./pvcFacts";
+
+const BACKUPS_ENDED_MS = 2 * DAY_MS;
+
+export interface ClaimChoice {
+  /** With the best backup for this claim alone. */
+  fate: ClaimFate;
+  /** The backups of its last volume. A backup that somebody has chosen for it is not among them. */
+  line: readonly ClaimSnapshot[];
+}
+
+const toBackedUpClaim = (title: string, snapshots: readonly ClaimSnapshot[]): BackedUpClaim => ({
+  name: splitPvcTitle(title),
+  snapshots: [...snapshots],
+});
+
+/** Keeps the order. If no run fits a namespace, each of its claims keeps its own backup. */
+export function alignToOneRun(choices: readonly ClaimChoice[], facts: ClaimFacts): ClaimFate[] {
+  const inBucket = [...facts.snapshots].map(([title, all]) => toBackedUpClaim(title, all));
+  const aligned = new Map<ClaimFate, ClaimFate>();
+  for (const namespace of new Set(choices.map(({ fate }) => namespaceOfClaim(fate.claim)))) {
+    const lost = choices.flatMap(({ fate, line }) => {
+      if (fate.action !== "restore" || namespaceOfClaim(fate.claim) !== namespace) return [];
+      return line.includes(fate.snapshot) ? { fate, usable: listUsableBackups(fate, line) } : [];
+    });
+    if (lost.length < 2) continue;
+    const fits = (run: BackupRun): boolean =>
+      lost.some(({ usable }) => findInRun(run, usable)) &&
+      lost.every(({ fate, usable }) => findInRun(run, usable) ?? isNoPartOf(run, fate, facts));
+    const run = listBackupRuns(inBucket, namespace).findLast(fits);
+    for (const { fate, usable } of lost) {
+      aligned.set(fate, { ...fate, snapshot: (run && findInRun(run, usable)) ?? fate.snapshot });
+    }
+  }
+  return choices.map(({ fate }) => aligned.get(fate) ?? fate);
+}
+
+/** A backup that names no volume may be another volume's, so a claim does not go back to it. */
+function listUsableBackups({ snapshot }: RestoreFate, line: ClaimChoice["line"]): ClaimSnapshot[] {
+  const earlier = line.slice(0, line.indexOf(snapshot));
+  return [...earlier.filter((one) => one.receipt?.volume && !isSnapshotIncomplete(one)), snapshot];
+}
+
+/** A PVC that was deleted, or whose backups were turned off, must not take the others far back. */
+function isNoPartOf(run: BackupRun, { claim, snapshot }: RestoreFate, facts: ClaimFacts): boolean {
+  const age = Date.parse(run.time) - snapshotMoment(snapshot);
+  if (!run.isComplete || age < 0) return false;
+  return age > BACKUPS_ENDED_MS || !isClaimCertain(claim, facts);
+}
+
+const findInRun = (run: BackupRun, among: readonly ClaimSnapshot[]): ClaimSnapshot | undefined =>
+  [...run.backups.values()].find((one) => among.includes(one));
+
+/** For each namespace whose PVCs get backups: how well they fit each other, and the survivors. */
+export function describeMomentsOfApps(fates: readonly ClaimFate[], facts: ClaimFacts): string[] {
+  const restored = fates.filter((one) => one.action === "restore");
+  return [...new Set(restored.map(({ claim }) => namespaceOfClaim(claim)))].flatMap((namespace) => {
+    const isOwn = ({ claim }: ClaimFate): boolean => namespaceOfClaim(claim) === namespace;
+    const own = restored.filter(isOwn);
+    const survivors = fates.filter((one) => isOwn(one) && mayBeNewer(one, facts));
+    const lines = own.length > 1 ? [describeBackups(own, namespace)] : [];
+    if (survivors.length > 0) {
+      lines.push(`the data of ${listNames(survivors)} is newer than that of ${listNames(own)}`);
+    }
+    return lines.map((line) => `In ${namespace}, ${line}.`);
+  });
+}
+
+const mayBeNewer = ({ action }: ClaimFate, { cluster }: ClaimFacts): boolean =>
+  ["keep", "adopt", "resume"].includes(action) ||
+  (action === "unchecked" && cluster.state !== "not read");
+
+const listNames = (fates: readonly ClaimFate[]): string =>
+  list(fates.map(({ claim }) => splitPvcTitle(claim).name));
+
+function describeBackups(fates: readonly RestoreFate[], namespace: string): string {
+  const taken = fates.map(({ claim, snapshot }) => toBackedUpClaim(claim, [snapshot]));
+  const [run] = listBackupRuns(taken, namespace);
+  if (run?.backups.size === fates.length) {
+    return `${listNames(fates)} get the backups of one run: ${describeRunMoments(run)}`;
+  }
+  const moments = fates.map(({ snapshot }) => snapshotMoment(snapshot));
+  const apart = formatSpread(Math.max(...moments) - Math.min(...moments));
+  return `${listNames(fates)} have no complete run in common: their backups are ${apart} apart`;
+}

@@ -1,0 +1,61 @@
+/** Turns the plan of a recovery into what each PVC is owed. Its pods wait for that. Pure. */
+import { splitPvcTitle } from "../../../clients/kube/volumes";
+import type { DataSource } from "../../../pvcs/contract/owedData";
+import type { PlannedData } from "../../contract/recovery";
+import { findVolumeOfClaim, isClusterCurrent } from "./pvcFacts";
+import type { ClaimFacts, ClaimFate } from "./pvcFacts";
+
+const isOwed = (claim: string, { owed }: ClaimFacts): boolean =>
+  owed.some((one) => one.claim === claim);
+
+export const listPlannedData = (fates: readonly ClaimFate[], facts: ClaimFacts): PlannedData[] =>
+  fates.flatMap((fate) => {
+    const source = chooseDataSource(fate, facts);
+    if (source === undefined) return [];
+    const ready = fate.action === "resume" ? fate.owed.ready : undefined;
+    const seen = findVolumeOfClaim(fate.claim, facts);
+    return {
+      claim: splitPvcTitle(fate.claim),
+      source,
+      filled: source.kind === "volume" ? undefined : ready,
+      seenVolume: seen?.name,
+      ...(seen?.isMountable && { isMountable: true }),
+      wasOwed: isOwed(fate.claim, facts),
+    };
+  });
+
+/** Undefined if the PVC need not wait. One that waits already always gets a source. */
+export function chooseDataSource(fate: ClaimFate, facts: ClaimFacts): DataSource | undefined {
+  switch (fate.action) {
+    case "restore":
+      return { kind: "backup", snapshot: fate.snapshot.id, ...(fate.node && { node: fate.node }) };
+    case "adopt":
+      return { kind: "directory", volume: fate.volume, node: fate.node, path: fate.path };
+    case "resume":
+      return fate.owed.source;
+    case "empty":
+      return { kind: "empty" };
+    case "undecided":
+      return mustAwaitChoice(fate.claim, facts) ? { kind: "undecided" } : undefined;
+    case "keep":
+    case "unchecked":
+    case "new":
+    case "deleted": {
+      if (!isOwed(fate.claim, facts)) return undefined;
+      const volume = findVolumeOfClaim(fate.claim, facts)?.name;
+      return volume === undefined ? { kind: "empty" } : { kind: "volume", volume };
+    }
+  }
+}
+
+/**
+ * A volume whose storage is down holds its pods by itself, and must stay the PVC's for the repair.
+ * An app that the loss has not touched runs on.
+ */
+function mustAwaitChoice(claim: string, facts: ClaimFacts): boolean {
+  const volume = findVolumeOfClaim(claim, facts);
+  if (volume === undefined || isOwed(claim, facts)) return true;
+  if (volume.doubt !== undefined) return false;
+  const isUntouched = isClusterCurrent(facts) && !facts.recovery?.unheld.includes(claim);
+  return volume.data === "gone" || !isUntouched;
+}

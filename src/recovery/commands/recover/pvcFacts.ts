@@ -1,0 +1,166 @@
+/** What a recovery has observed of the claims, and what it can decide for each. */
+import type { VolumeDirectory } from "../../../pvcs/clients/directories";
+import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { DataSource } from "../../../pvcs/contract/owedData";
+import type { SurveyedVolume } from "./cluster/volumes";
+
+/** What the recovered cluster will know of its volumes. Times are milliseconds since the epoch. */
+export type ClusterKnowledge =
+  | { state: "running" }
+  /** It lacks all that has happened since. */
+  | { state: "from backup"; made: number }
+  | { state: "new" }
+  /** Its API is down, or its backup does not list the volumes. */
+  | { state: "not read" };
+
+/** A recovery that has not ended. */
+export interface OpenRecovery {
+  since: number;
+  isClusterReplaced: boolean;
+  /** The claims that it was to fill, and that no record in the cluster has held. */
+  unheld: readonly string[];
+}
+
+/** A claim that an interrupted command has left waiting for its data. */
+export interface OwedClaim {
+  claim: string;
+  source: DataSource;
+  /** The volume that has all that data, if one has survived. */
+  ready?: string | undefined;
+  /** Its worker has a part of the backup already. */
+  isBegun?: boolean;
+}
+
+/** A worker of the recovered site. */
+export interface WorkerRoom {
+  node: string;
+  /** What local volumes may take there. Infinity if that is not known. */
+  spareBytes: number;
+  /** The disk that has them, as VM.VOLUME, with its size in the site. */
+  disk?: { key: string; sizeMiB: number } | undefined;
+  /** It has no taint against pods. */
+  takesAnyPod: boolean;
+}
+
+export interface FoundDirectory extends VolumeDirectory {
+  /** The former claim of its volume, if the cluster knows that as released. */
+  releasedFrom?: string | undefined;
+}
+
+/** A claim is named NAMESPACE/NAME. */
+export interface ClaimFacts {
+  cluster: ClusterKnowledge;
+  /** The bound volumes that the cluster knows, and those that it has taken from owed claims. */
+  volumes: readonly SurveyedVolume[];
+  owed: readonly OwedClaim[];
+  workers: readonly WorkerRoom[];
+  /** Whether a claim of which the cluster has no volume is known to get a local one. */
+  isLocal: (claim: string) => boolean;
+  /** All other directories of volumes on the disks that were read. */
+  directories: readonly FoundDirectory[];
+  /** The workers that have their disks, but were not read. */
+  unreadVms: readonly string[];
+  /** The claims that the GitOps tree states. */
+  stated: readonly string[];
+  /** Flux deletes from a replaced cluster what has left the tree. Only for texts. */
+  hasTree?: boolean;
+  /** The HelmReleases of the tree, each with its target namespace. Only for texts. */
+  releases?: readonly { namespace: string; name: string }[];
+  /** The name of the former directory of our Gitea, which `up` fills anew. Only for texts. */
+  giteaDirectory?: string | undefined;
+  /** By claim, the oldest first. */
+  snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
+  /** The user goes on without the backups in the bucket. */
+  isBucketUnread: boolean;
+  recovery: OpenRecovery | undefined;
+}
+
+/** Why only the user can choose the data of a claim. */
+export type ClaimDoubt =
+  | "two lines"
+  | "newer volume lost"
+  | "maybe on a disk"
+  | "maybe a copy"
+  | "disk not read"
+  | "backups not opened"
+  | "no complete backup"
+  | "renamed"
+  | "left open"
+  | "source lost"
+  | "started empty"
+  | "worker left"
+  | "Ceph lost"
+  | "Ceph down";
+
+/** Where the new volume of a restore goes. */
+export interface RestorePlace {
+  /** Absent if the volume may be on network storage. */
+  node?: string | undefined;
+  /** Present if that is not the worker that has had the claim. */
+  movedFrom?: { node: string; cause: "left" | "room" } | undefined;
+}
+
+export type ClaimFate = { claim: string } & (
+  | ({ action: "restore"; snapshot: ClaimSnapshot } & RestorePlace)
+  /** Its directory has survived on a worker, but the cluster will not know its volume. */
+  | { action: "adopt"; volume: string; node: string; path: string }
+  /** It gets what an interrupted command was to give it. */
+  | { action: "resume"; owed: OwedClaim }
+  | { action: "keep"; node?: string | undefined }
+  /**
+   * `empty`: its volume is lost, and `new`: it has none; no disk and no backup has data for these.
+   * `deleted`: only old backups tell of the claim.
+   */
+  | { action: "empty" | "new" | "deleted" | "unchecked" }
+  | { action: "undecided"; doubt: ClaimDoubt }
+);
+export type RestoreFate = Extract<ClaimFate, { action: "restore" }>;
+
+/** Data that the claim does not get, and that may have writes which it then lacks. */
+export interface OtherClaimData {
+  /** `isOwn`: a fact ties it to this claim. */
+  directories: { volume: string; vm: string; isOwn: boolean }[];
+  snapshots: ClaimSnapshot[];
+  /** Another claim that has had its last volume, and has backups of that. */
+  formerClaim?: string | undefined;
+}
+
+export type PlannedClaim = ClaimFate & { other: OtherClaimData };
+
+/** Whether the cluster knows all that has happened to its claims. */
+export const isClusterCurrent = ({ cluster, recovery }: ClaimFacts): boolean =>
+  cluster.state === "running" && recovery?.isClusterReplaced !== true;
+
+/** The volumes and the directories that have the data, or are to get it. */
+export const listOwedVolumes = ({ source, ready }: OwedClaim): string[] =>
+  [ready ?? [], "volume" in source ? source.volume : []].flat();
+
+/** Those that the claim gets. */
+export function listVolumesOfFate(fate: ClaimFate): string[] {
+  if (fate.action === "adopt") return [fate.volume];
+  return fate.action === "resume" ? listOwedVolumes(fate.owed) : [];
+}
+
+export const namespaceOfClaim = (title: string): string => title.split("/")[0] ?? "";
+
+export const findVolumeOfClaim = (claim: string, facts: ClaimFacts): SurveyedVolume | undefined =>
+  facts.volumes.find((one) => one.claim === claim);
+
+/**
+ * Whether the PVC will exist. Its backups, and those of the cluster, can tell of one that a commit
+ * has deleted since. A chart's PVCs are not known, but usually have the name of their release.
+ */
+export function isClaimCertain(claim: string, facts: ClaimFacts): boolean {
+  const { stated, volumes, hasTree, releases = [] } = facts;
+  if (stated.includes(claim)) return true;
+  const mayBePruned = hasTree === true && !isClusterCurrent(facts);
+  if (!mayBePruned && volumes.some((one) => one.claim === claim)) return true;
+  const [namespace, name = ""] = claim.split("/");
+  return releases.some((release) => release.namespace === namespace && name.includes(release.name));
+}
+
+/** Whether a provisioner has made its volume during the open recovery. */
+export function hasStartedEmpty(claim: string, facts: ClaimFacts): boolean {
+  const volume = findVolumeOfClaim(claim, facts);
+  return volume?.isChosen === false && volume.since >= (facts.recovery?.since ?? Infinity);
+}

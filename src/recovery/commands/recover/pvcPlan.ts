@@ -1,0 +1,321 @@
+/**
+ * Decides what happens to each claim in a recovery. Pure.
+ *
+ * A claim gets the newest data of its own line that is within reach, or the plan names that data.
+ * A line is a row of volumes, each of which was chosen to follow the previous one. Example:
+ *
+ *     volume A   on hv2, whose link is cut    a backup on Monday
+ *     volume B   restored from Monday         backups on Tuesday and Wednesday
+ *
+ * B ends the line. So the claim gets B's directory if a disk has it, and otherwise Wednesday. If B
+ * had started empty, there would be two lines, and the user chooses. The same holds if A has a
+ * backup of Friday, and B is lost: either hv2 has returned, or B was only a rehearsal.
+ *
+ * A claim that is owed data keeps that source. Then the backups of each namespace are aligned to
+ * one run, and each gets its worker.
+ */
+import { DAY_MS } from "../../../base/wait";
+import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
+import {
+  hasStartedEmpty,
+  isClusterCurrent,
+  listOwedVolumes,
+  listVolumesOfFate,
+  namespaceOfClaim,
+} from "./pvcFacts";
+import type {
+  ClaimDoubt,
+  ClaimFacts,
+  ClaimFate,
+  FoundDirectory,
+  OtherClaimData,
+  OwedClaim,
+  PlannedClaim,
+} from "./pvcFacts";
+import {
+  hasBackupAfter,
+  hasSecondWriter,
+  hasSurvived,
+  isOnlyAttempted,
+  lastCompleteSnapshot,
+  listClaimVolumes,
+  mayHaveData,
+} from "./pvcVolumes";
+import type { ClaimVolume } from "./pvcVolumes";
+import type { SurveyedVolume } from "./cluster/volumes";
+import { alignToOneRun } from "./oneRun";
+import { placeRestoredClaims } from "./placement";
+
+/** A claim whose backups have ended so long before those of the others was probably deleted. */
+const DELETED_AFTER_MS = 8 * DAY_MS;
+
+/** The facts about one claim. */
+interface ClaimCase {
+  claim: string;
+  facts: ClaimFacts;
+  volumes: ClaimVolume[];
+  /** The last volume of each line that the claim may continue. */
+  ends: ClaimVolume[];
+  bound: SurveyedVolume | undefined;
+  /** Directories with files that no fact ties to a claim, and that may be of this one. */
+  untied: FoundDirectory[];
+  owed: OwedClaim | undefined;
+}
+
+/** Refuses if no worker has the room for a backup. */
+export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
+  const untied = listUntiedDirectories(facts);
+  const cases = listClaimsToPlan(facts).map((claim): ClaimCase => {
+    const volumes = listClaimVolumes(claim, facts);
+    return {
+      claim,
+      facts,
+      volumes,
+      ends: findEndsOfLines(volumes, facts),
+      bound: volumes.find(({ bound }) => bound)?.bound,
+      untied: untied.filter(({ pod = claim }) => namespaceOfClaim(pod) === namespaceOfClaim(claim)),
+      owed: facts.owed.find((one) => one.claim === claim),
+    };
+  });
+  const choices = cases.map((one) => {
+    const owed = followOwedSource(one);
+    if (owed !== undefined) return { fate: owed, line: [] };
+    const { snapshots = [], bound } = one.ends[0] ?? {};
+    const line = snapshots.filter(({ id }) => id !== bound?.restoredFrom);
+    return { fate: decideFate(one), line };
+  });
+  const fates = placeRestoredClaims(alignToOneRun(choices, facts), facts);
+  return cases.flatMap((one, index) => {
+    const fate = fates[index];
+    return fate ? { ...fate, other: listOtherData(one, fate) } : [];
+  });
+}
+
+/** The directories with files whose claim no volume, receipt or record names. */
+export function listUntiedDirectories(facts: ClaimFacts): FoundDirectory[] {
+  const { volumes, snapshots, owed, directories } = facts;
+  const tied = new Set([
+    ...volumes.map(({ name }) => name),
+    ...[...snapshots.values()].flat().map(({ receipt }) => receipt?.volume),
+    ...owed.flatMap(listOwedVolumes),
+  ]);
+  return directories.filter((one) => !one.isEmpty && !one.releasedFrom && !tied.has(one.volume));
+}
+
+function listClaimsToPlan(facts: ClaimFacts): string[] {
+  const { volumes, owed, recovery, stated, snapshots } = facts;
+  const claims = [...volumes, ...owed].map(({ claim }) => claim).concat(recovery?.unheld ?? []);
+  if (!isClusterCurrent(facts)) claims.push(...stated, ...snapshots.keys());
+  return [...new Set(claims)].sort();
+}
+
+function findEndsOfLines(volumes: ClaimVolume[], facts: ClaimFacts): ClaimVolume[] {
+  // If the cluster is current, a later volume than its own is that of another cluster.
+  const bound = isClusterCurrent(facts) ? volumes.findIndex((one) => one.bound) : -1;
+  const known = bound < 0 ? volumes : volumes.slice(0, bound + 1);
+  // A backup that the loss has interrupted must not hide the complete one of an earlier volume.
+  const own = known.every(isOnlyAttempted) ? known : known.filter((one) => !isOnlyAttempted(one));
+  const lastChosen = own.findLastIndex(({ isChosen }) => isChosen);
+  const ends = own.slice(Math.max(0, lastChosen));
+  const withData = ends.filter(mayHaveData);
+  return withData.length > 0 ? withData : ends.slice(-1);
+}
+
+/** Undefined if the claim is owed nothing, or nothing that a new plan could lose. */
+function followOwedSource(one: ClaimCase): ClaimFate | undefined {
+  const { claim, facts, owed } = one;
+  if (owed === undefined || hasEndedSince(one)) return undefined;
+  const { source, ready } = owed;
+  const resume = { claim, action: "resume", owed } as const;
+  if (ready !== undefined) return resume;
+  const all = [...facts.snapshots.values()].flat();
+  const restore = (snapshot: ClaimSnapshot | undefined): ClaimFate => {
+    if (snapshot !== undefined) return { claim, action: "restore", snapshot };
+    return undecided(one, facts.isBucketUnread ? "backups not opened" : "source lost");
+  };
+  switch (source.kind) {
+    case "backup": {
+      const snapshot = all.find(({ id }) => id === source.snapshot);
+      if (facts.isBucketUnread) return resume;
+      return snapshot?.content?.files === 0 ? undefined : restore(snapshot);
+    }
+    case "volume":
+    case "directory": {
+      const isOfSource = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === source.volume;
+      if (source.kind === "directory" && mayHaveDirectory(source, facts)) return resume;
+      const own = all.filter((each) => isOfSource(each) && !isSnapshotIncomplete(each));
+      return restore(own.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)).at(-1));
+    }
+    case "copy": {
+      const hasTarget = facts.workers.some(({ node }) => node === source.node);
+      return hasTarget && one.volumes.some(hasSurvived) ? resume : undefined;
+    }
+    case "empty":
+    case "undecided":
+      return undefined;
+  }
+}
+
+/** A claim that waits gets no backup. So a later one shows that a restored record is outdated. */
+const hasEndedSince = ({ claim, facts: { cluster, snapshots } }: ClaimCase): boolean =>
+  cluster.state === "from backup" &&
+  (snapshots.get(claim) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
+
+const mayHaveDirectory = ({ volume }: { volume: string }, facts: ClaimFacts): boolean =>
+  facts.unreadVms.length > 0 || facts.directories.some((one) => one.volume === volume);
+
+function decideFate(one: ClaimCase): ClaimFate {
+  const { claim, facts, ends } = one;
+  const [end, secondEnd] = ends;
+  if (seemsDeleted(one)) return { claim, action: "deleted" };
+  if (secondEnd !== undefined) return undecided(one, "two lines");
+  if (end !== undefined && hasSurvived(end)) return keepVolume(one);
+  if (end?.directory === undefined) return replaceLostVolume(one, end);
+  // The cluster may know this directory, or a later one.
+  if (facts.cluster.state === "not read") return { claim, action: "unchecked" };
+  if (mayBeStaleCopy(end, facts)) return undecided(one, "maybe a copy");
+  const { volume, node, path } = end.directory;
+  return { claim, action: "adopt", volume, node, path };
+}
+
+const undecided = ({ claim }: ClaimCase, doubt: ClaimDoubt): ClaimFate => ({
+  claim,
+  action: "undecided",
+  doubt,
+});
+
+/** Whether the directory has the name of the volume, but may lack its last writes. */
+function mayBeStaleCopy(volume: ClaimVolume, { directories }: ClaimFacts): boolean {
+  const { name, bound, directory } = volume;
+  if (directories.filter((one) => one.volume === name).length > 1) return true;
+  const snapshot = lastCompleteSnapshot(volume);
+  if (snapshot === undefined || snapshot.content?.files === 0) return false;
+  // Only a worker with a new name explains another node.
+  return directory?.isEmpty === true || (bound !== undefined && bound.doubt !== "worker left");
+}
+
+/** Whether nothing but backups tells of the claim, and these have ended before the loss. */
+function seemsDeleted({ claim, facts, bound, owed }: ClaimCase): boolean {
+  const { cluster, stated, snapshots, recovery } = facts;
+  if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(claim)) return false;
+  if (cluster.state === "running") return true;
+  const lastTime = (all: readonly ClaimSnapshot[] = []): number =>
+    Date.parse(all.at(-1)?.time ?? "");
+  const own = lastTime(snapshots.get(claim));
+  if (cluster.state === "from backup" && own <= cluster.made) return true;
+  return own < Math.max(...[...snapshots.values()].map(lastTime)) - DELETED_AFTER_MS;
+}
+
+function keepVolume(one: ClaimCase): ClaimFate {
+  const { claim, facts, bound, owed } = one;
+  if (owed?.source.kind === "undecided" && !hasEndedSince(one)) return undecided(one, "left open");
+  if (facts.recovery?.unheld.includes(claim) && hasStartedEmpty(claim, facts)) {
+    return undecided(one, "started empty");
+  }
+  if (bound?.data === "present") return { claim, action: "keep", node: bound.node };
+  // Its volume may be the lost one, for which it was to get other data.
+  return owed ? undecided(one, "disk not read") : { claim, action: "unchecked" };
+}
+
+/** `end`: undefined if no volume of the claim is known. */
+function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimFate {
+  const { claim, facts, volumes, bound, untied } = one;
+  const doubt = doubtLoss(one, end);
+  if (doubt !== undefined) return undecided(one, doubt);
+  const snapshot = end && lastCompleteSnapshot(end);
+  if (snapshot !== undefined) return { claim, action: "restore", snapshot };
+  if (facts.isBucketUnread) return undecided(one, "backups not opened");
+  if (volumes.some(mayHaveData)) return undecided(one, "no complete backup");
+  if (end?.formerClaim !== undefined) return undecided(one, "renamed");
+  if (bound !== undefined) return { claim, action: "empty" };
+  if (facts.cluster.state === "not read") return { claim, action: "unchecked" };
+  return untied.length > 0 ? undecided(one, "maybe on a disk") : { claim, action: "new" };
+}
+
+/** Why the end of the line may not be lost, or may not be the claim's. */
+function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | undefined {
+  const { facts, volumes, bound, untied } = one;
+  if (bound?.doubt !== undefined) return bound.doubt;
+  if (end?.bound !== undefined) {
+    // The cluster's backup can be that of a rehearsal.
+    return !isClusterCurrent(facts) && hasSecondWriter(end, volumes) ? "two lines" : undefined;
+  }
+  if (facts.unreadVms.length > 0) return "disk not read";
+  if (end === undefined) return undefined;
+  if (end.boundToOther !== undefined) return "renamed";
+  const hasRival = ({ since }: ClaimVolume): boolean =>
+    since > end.since && hasBackupAfter(end, since);
+  if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
+  if (volumes.some(hasSurvived)) return "newer volume lost";
+  const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";
+  return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;
+}
+
+function listOtherData(one: ClaimCase, fate: ClaimFate): OtherClaimData {
+  const [end] = fate.action === "undecided" ? one.ends : [];
+  const directories = listOtherDirectories(one, fate);
+  if (end?.boundToOther !== undefined) {
+    const { name, node = "network storage" } = end.boundToOther;
+    directories.push({ volume: name, vm: node, isOwn: true });
+  }
+  return { directories, snapshots: listOtherSnapshots(one, fate), formerClaim: end?.formerClaim };
+}
+
+function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["directories"] {
+  const { claim, facts, volumes, bound, untied } = one;
+  if (facts.cluster.state === "not read") return [];
+  const isOwn = ({ volume, releasedFrom }: FoundDirectory): boolean =>
+    releasedFrom === claim || volumes.some(({ name }) => name === volume);
+  const mayBeOwn = ["empty", "undecided"].includes(fate.action) ? untied : [];
+  const found = facts.directories
+    .filter((each) => !each.isEmpty && (isOwn(each) || mayBeOwn.includes(each)))
+    .map((each) => ({ volume: each.volume, vm: each.vm, isOwn: isOwn(each) }));
+  // Other data releases the volume that the claim has.
+  const getsData = ["restore", "adopt", "resume"].includes(fate.action);
+  if (bound !== undefined && bound.data !== "gone" && getsData) {
+    found.push({ volume: bound.name, vm: bound.node ?? "", isOwn: true });
+  }
+  return found.filter(({ volume }) => !listVolumesOfFate(fate).includes(volume));
+}
+
+/** The last backups of each lost volume, unless the user has gone on without them. */
+function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+  const { volumes, ends, facts, owed } = claimCase;
+  if (fate.action === "deleted") return [];
+  const since = ends[0]?.since ?? 0;
+  const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
+  const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
+  const isLeftBehind = (one: ClaimVolume): boolean =>
+    one.since < since &&
+    !hasBackupAfter(one, since) &&
+    (continuesChoice || (survives && one.bound === undefined));
+  const mayBeLost = (one: ClaimVolume): boolean =>
+    owed ? one.bound?.data !== "present" : !hasSurvived(one);
+  const snapshots = volumes
+    .filter((one) => mayBeLost(one) && mayHaveData(one))
+    .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))
+    .filter((one) => !isLeftBehind(one))
+    .flatMap((one) => [lastCompleteSnapshot(one) ?? [], one.snapshots.slice(-1)].flat());
+  return [...new Set([...snapshots, ...listBackupsInDoubt(claimCase, fate)])].filter(
+    ({ id }) => fate.action !== "restore" || id !== fate.snapshot.id,
+  );
+}
+
+/** A backup that names no volume can be of one that the cluster does not know. */
+function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+  const all = facts.snapshots.get(claim) ?? [];
+  const isUnnamed = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === undefined;
+  const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot.id);
+  const unnamed = all.findLast(isUnnamed);
+  if (unnamed === undefined) return [];
+  if (taken !== undefined && isUnnamed(taken)) {
+    return [...all.slice(0, all.indexOf(taken)).slice(-1), unnamed];
+  }
+  if (taken !== undefined && all.indexOf(unnamed) > all.indexOf(taken)) return [unnamed];
+  // Where the other backups have receipts, a later one without is in doubt for any cluster.
+  if (isClusterCurrent(facts))
+    return unnamed === all.at(-1) && !all.every(isUnnamed) ? [unnamed] : [];
+  const known = facts.cluster.state === "from backup" ? facts.cluster.made : 0;
+  return Date.parse(unnamed.time) <= known ? [] : [unnamed];
+}

@@ -1,0 +1,39 @@
+/** What a recovery tells the ending: the volumes that must have stayed, and what is missing. */
+import { asRead } from "../../../base/reading";
+import { ownCommand } from "../../../contract/commands";
+import type { Ending } from "../../../commands/ending/ending";
+import { EMPTY_SNAPSHOT } from "../../../observation/judge/snapshot";
+import type { RecoveryPlan } from "./plan";
+import type { RecoveryOutcome } from "./steps";
+
+/** The plan is the baseline, because the cluster may have been lost before it. Pure. */
+export function describeRecoveryEnding(
+  name: string,
+  { facts, claims, losses, backup, record }: RecoveryPlan,
+  { failures, areAppsReady }: RecoveryOutcome,
+): Ending {
+  const staying = facts.volumes
+    .filter(({ claim }) => claims.some((one) => one.claim === claim && one.action === "keep"))
+    .map(({ claim, name: volume, uid }) => [claim, { name: volume, uid }] as const);
+  const isReplaced = losses.isClusterLost || record?.isClusterReplaced === true;
+  const isNew = losses.isClusterLost && backup === undefined;
+  return {
+    words: {
+      good: `${name} is recovered.`,
+      done: `The recovery of ${name} has ended`,
+      next: `Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`,
+    },
+    before: {
+      snapshot: asRead({ ...EMPTY_SNAPSHOT, claims: new Map(staying) }),
+      wasApiDown: false,
+    },
+    planned: {
+      requiresHealthySite: true,
+      // A restored cluster can have a PVC that a later commit has deleted.
+      isClaimChangePlanned: (claim, change) =>
+        change === "deleted" && isReplaced && !facts.stated.includes(claim),
+    },
+    failures,
+    hasWaited: !areAppsReady,
+  };
+}

@@ -1,0 +1,55 @@
+/** The models of the copies of a site. Each passes the rules of any site. Pure. */
+import type { Paths } from "../../site/flakePath";
+import type { SiteModel } from "../../site/model";
+import type { Issue } from "../../site/parse/issues";
+import { missingIssue, draftToModel } from "../../site/parse/value";
+import { resolveSiteDraft } from "../../site/resolve";
+import type { SiteDraft } from "../../site/resolve";
+import { checkSiteRules } from "../../site/rules";
+import { numbersUpTo } from "../../site/vm/count";
+import { siteFileForCopy, applyCopyNames } from "./resolve";
+import { beyondCount, checkAllCopiesFit, checkCopyRules } from "./rules";
+import { MAX_COPIES } from "./schema";
+
+/**
+ * Builds the model of each copy from a draft without issues. `model` is copy `number`, or else the
+ * site as written. A number beyond `count` lets commands reach a copy after it was lowered.
+ */
+export function buildCopyModels(
+  site: SiteDraft,
+  paths: Paths,
+  { of, number }: { of: string; number?: number },
+): { model: SiteModel; copies: SiteModel[] } | { issues: Issue[] } {
+  const count = site.copies?.count.value;
+  if (count === undefined)
+    return { issues: [missingIssue(["copies"], "set count and addressStep")] };
+  const copies = modelsUpTo(site, paths, of, count);
+  if ("issues" in copies) return copies;
+  if (number === undefined) return { model: draftToModel(site), copies };
+  const all = number > count && number <= MAX_COPIES ? modelsUpTo(site, paths, of, number) : copies;
+  const model = "issues" in all ? undefined : all[number - 1];
+  return model === undefined ? { issues: [beyondCount({ of, number }, count)] } : { model, copies };
+}
+
+/** Or the issues of the first copy that has some. */
+function modelsUpTo(
+  site: SiteDraft,
+  paths: Paths,
+  of: string,
+  count: number,
+): SiteModel[] | { issues: Issue[] } {
+  const faults = checkAllCopiesFit(site, { of, number: count });
+  if (faults.length > 0) return { issues: faults };
+  const models: SiteModel[] = [];
+  for (const number of numbersUpTo(count)) {
+    const copy = { of, number };
+    const draft = resolveSiteDraft(siteFileForCopy(site, number), paths, copy);
+    const issues = checkSiteRules(draft, checkCopyRules(draft)).map((one) => ({
+      ...one,
+      what: `in temporary cluster ${number}, ${one.what}`,
+    }));
+    if (issues.length > 0) return { issues };
+    models.push(applyCopyNames(copy, draftToModel(draft)));
+  }
+  return models;
+}

@@ -1,0 +1,108 @@
+/** The repository of the claims: what restic lists, and the truth about each snapshot of data. */
+import {
+  claimPathInSnapshot,
+  receiptPath,
+  toSnapshotTags,
+} from "../../../../../../src/backups/clients/receipts";
+import type { StoredSnapshot } from "../../../../../../src/backups/clients/receipts";
+
+/** `killed`: after the data, and before the receipt. */
+export const ENDINGS = ["complete", "incomplete", "killed"] as const;
+export type Ending = (typeof ENDINGS)[number];
+
+export interface Attempt {
+  claim: string;
+  /** That of the volume. */
+  name: string;
+  since: number;
+  isChosen: boolean;
+  time: number;
+  writes: number[];
+  node: string;
+  /** When its run began, and how many claims that has. Earlier releases do not record them. */
+  run: { time: number; count: number; isRecorded: boolean };
+}
+
+export interface Snapshot {
+  id: string;
+  volume: string;
+  /** Absent if the bucket does not record it. */
+  since: number | undefined;
+  run: number;
+  isWhole: boolean;
+  /** Empty unless the backup is complete. */
+  writes: number[];
+}
+
+const iso = (time: number) => new Date(time).toISOString();
+const nameOf = ({ claim }: Attempt) => claim.split("/")[1] ?? "";
+const describeVolume = ({ name, since, isChosen }: Attempt) => ({
+  volume: name,
+  since: iso(since),
+  accepted: String(isChosen),
+});
+
+export class Repository {
+  readonly listed: StoredSnapshot[] = [];
+  /** By claim, the oldest first. Without the drafts. */
+  readonly snapshots = new Map<string, Snapshot[]>();
+
+  /** `reads`: 2 if the files have changed during the first one. */
+  addAttempt(attempt: Attempt, ending: Ending | "failed", reads: number) {
+    const { run, node, time } = attempt;
+    const id = String(run.time);
+    const ofRun = run.isRecorded
+      ? { attempt: id + node, run: id, runTime: iso(run.time), runPvcs: String(run.count), node }
+      : { attempt: String(time) };
+    const fields = { ...ofRun, ...describeVolume(attempt) };
+    const path = claimPathInSnapshot(nameOf(attempt));
+    if (ending !== "failed") {
+      const live = this.list(attempt, path, { ...fields, read: "live" });
+      const last = reads > 1 ? this.list(attempt, path, { ...fields, read: "moment" }) : live;
+      this.note(attempt, ending === "killed" ? live : last, ending);
+    }
+    if (ending === "killed") return;
+    const read = reads > 1 ? "moment" : "live";
+    const fault = ending === "complete" ? undefined : "error";
+    this.list(attempt, receiptPath(nameOf(attempt)), { ...fields, read, result: ending, fault });
+  }
+
+  /** `result`: undefined if it gets no receipt. */
+  addK8upBackup(attempt: Attempt, result: Ending | undefined) {
+    this.note(attempt, this.list(attempt, claimPathInSnapshot(nameOf(attempt))), result);
+    if (result === undefined) return;
+    const fields = { claim: nameOf(attempt), ...describeVolume(attempt), result };
+    this.list(attempt, `/receipt?${new URLSearchParams(fields).toString()}`);
+  }
+
+  private list(attempt: Attempt, path: string, fields = {}) {
+    const id = String(this.listed.length).padStart(8, "0");
+    const { length } = attempt.writes;
+    this.listed.push({
+      id,
+      time: iso(attempt.time),
+      hostname: attempt.claim.split("/")[0] ?? "",
+      paths: [path],
+      tags: toSnapshotTags(fields),
+      content: { files: length, bytes: length },
+    });
+    return id;
+  }
+
+  private note(
+    { claim, name, since, writes, run }: Attempt,
+    id: string,
+    result: Ending | undefined,
+  ) {
+    const isWhole = (result ?? "complete") === "complete";
+    const snapshot = {
+      id,
+      volume: name,
+      since: result && since,
+      run: run.time,
+      isWhole,
+      writes: isWhole ? writes : [],
+    };
+    this.snapshots.set(claim, [...(this.snapshots.get(claim) ?? []), snapshot]);
+  }
+}
