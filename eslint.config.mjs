@@ -2,7 +2,9 @@ import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 import { layers } from "./dev/tools/layers.mjs";
 
-/** Forbids imports by their text. dev/tools/layers.mjs has the rule for those within the product. */
+/**
+ * Forbids imports by their text. dev/tools/layers.mjs has the rule for those within the product.
+ */
 const boundary = (files, forbidden, ignores = []) => ({
   files,
   ignores,
@@ -19,7 +21,8 @@ const WHOLE_SDK = "^@pulumi/pulumi$";
 const RAW_MESSAGES = "^@pulumi/pulumi/(log|errors)(/|$)";
 
 /** The files of a layer, in the core and in each feature. */
-const inLayers = (...names) => names.flatMap((name) => [`src/${name}/**/*.ts`, `src/*/${name}/**/*.ts`]);
+const inLayers = (...names) =>
+  names.flatMap((name) => [`src/${name}/**/*.ts`, `src/*/${name}/**/*.ts`]);
 
 /** These forms only pack lines. The tables of tests may use them. */
 const PACKED = [
@@ -39,7 +42,10 @@ const UNESCAPED = [
 ].map((selector) => ({ selector, message: "Pass the text through toEngineText." }));
 
 /** These commands change a site, so only commands/ending may report a success. */
-const WITH_ENDING = ["src/commands/{deploy,machines}/**", "src/{backups,recovery,pvcs}/commands/**"];
+const WITH_ENDING = [
+  "src/commands/{deploy,machines}/**",
+  "src/{backups,recovery,pvcs}/commands/**",
+];
 const GREEN = { selector: "Literal[value=green]", message: "End the command with endCommand." };
 
 export default tseslint.config(

@@ -19,19 +19,19 @@ export function siteLifetime(
 ): StackLifetimeInputs {
   if (copy !== undefined) {
     const run = readRunSettings();
-    return { copyOf: copy.of, lease: copyLeaseLabel(run), ...copyLeaseFields(run) };
+    return { copyOf: copy.of, lease: tenancyLeaseLabel(run), ...tenancyLeaseFields(run) };
   }
   if (onDestroy !== "erase") return {};
   return { erase: { spared: listSparedVms(vms), ...(cluster && { cluster: cluster.name }) } };
 }
 
 /** The lease for decisions. A hash fits a holder of any text. */
-export function copyLeaseFields({ lease }: RunSettings): LeaseFields {
+export function tenancyLeaseFields({ lease }: RunSettings): LeaseFields {
   return lease ? { leaseHolderSha256: sha256(lease.holder), leaseExpires: lease.expires } : {};
 }
 
 /** The lease for messages. The engine would read `<{%` as the start of a colour. */
-export function copyLeaseLabel({ lease }: RunSettings): string | undefined {
+export function tenancyLeaseLabel({ lease }: RunSettings): string | undefined {
   if (lease === undefined) return undefined;
   const name = JSON.stringify(lease.holder.slice(0, HOLDER_LENGTH));
   return printable(`held by ${name} until ${lease.expires}`).replaceAll("<{%", "\\u003c{%");

@@ -3,7 +3,7 @@ import { recoverabilityInput } from "../src/contract/lifetime";
 import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../src/contract/names";
 import type { ClusterConfig, HostConfig } from "../src/contract/resources/config";
 import { clusterBackupRecipients } from "../src/backups/site/recipients";
-import { giteaClaimInSite } from "../src/pvcs/site/giteaPvc";
+import { giteaPvcInSite } from "../src/pvcs/site/giteaPvc";
 import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
 import { siteTraits } from "../src/site/traits";
 
@@ -39,7 +39,7 @@ export function clusterJson(model: SiteModel): string | undefined {
     ...(cluster.running === false && { running: false }),
     maxUnavailable,
     ...(!siteTraits(model).isRecoverable && recoverabilityInput(false)),
-    giteaClaim: giteaClaimInSite(model),
+    giteaClaim: giteaPvcInSite(model),
     drain,
     backup: backup && recipients.length > 0 ? { recipients, keep: backup.keep } : undefined,
     ...(cluster.retainVolumes === true && { retainVolumes: true }),

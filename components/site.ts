@@ -27,7 +27,11 @@ import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
 import { requireSystem } from "../src/evaluation/evaluate";
 import type { FlakeOutput } from "../src/evaluation/evaluate";
 import { COMPONENT_PREFIX } from "../src/contract/components";
-import { earlierBackupsArgs, registerBackups, requireBackupSetup } from "../src/backups/components/backups";
+import {
+  earlierBackupsArgs,
+  registerBackups,
+  requireBackupSetup,
+} from "../src/backups/components/backups";
 import { StaleCheckoutGuard } from "./behind";
 import { Cluster } from "./cluster";
 import type { ClusterOutput } from "./cluster";
@@ -49,7 +53,7 @@ import { Provider } from "./resources";
 import { judgeRunAtEnd } from "./runJudge";
 import { didYouMean } from "../src/site/parse/issues";
 import type { FluxComponent } from "./gitops/flux";
-import { claimSiteNames, requireValidSiteArgs } from "./siteChecks";
+import { reserveSiteNames, requireValidSiteArgs } from "./siteChecks";
 import { registerUserProvider } from "./userProvider";
 
 export interface SiteArgs {
@@ -116,7 +120,7 @@ export class Site extends pulumi.ComponentResource {
     const checkout = unlessRefused(guard.fully(microvm));
     const checked = Promise.all([
       checkout,
-      unlessRefused(claimSiteNames(this, name, args.model)),
+      unlessRefused(reserveSiteNames(this, name, args.model)),
       unlessRefused(judgeRunAtEnd(this, microvm, args.model)),
     ]);
     const options = { parent: this, providers: { microvm }, dependsOn: checked.then(() => []) };

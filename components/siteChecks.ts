@@ -68,7 +68,7 @@ const sitesByRun = new WeakMap<object, { name: string; prefix: string; parts: st
  * Rejects if resources of two Sites would have the same URN, which has the types of the parents but
  * not their names. The engine would notice that only after it has made the VMs of both.
  */
-export async function claimSiteNames(
+export async function reserveSiteNames(
   site: pulumi.Resource,
   name: string,
   model: SiteModel,

@@ -27,7 +27,9 @@ export const EVERY_PAGE: readonly string[] = [
     .filter((name) => name.endsWith(".md"))
     .map((name) => join("docs", name)),
   ...["README.md", "CONTRIBUTING.md", "CHANGELOG.md"],
-  ...["dev/bench", "components/sdk", "examples", "dev/lab"].map((folder) => join(folder, "README.md")),
+  ...["dev/bench", "components/sdk", "examples", "dev/lab"].map((folder) =>
+    join(folder, "README.md"),
+  ),
   join("templates", "site", "README.md"),
 ];
 

@@ -15,7 +15,8 @@ import { measureProcessorTime } from "./processorTime.mjs";
 // V8's default is 3000.
 setFlagsFromString("--invocation-count-for-turbofan=30000");
 
-// This setting of dev/lab/suites/tuning.ts is for the worker, and not for the programs that it starts.
+// This setting of dev/lab/suites/tuning.ts is for the worker, and not for the programs that it
+// starts.
 delete process.env.GLIBC_TUNABLES;
 
 const enabled = new Set();

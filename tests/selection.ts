@@ -16,7 +16,9 @@ export const GUARD = "(guards data)";
 /** Whether script tests have every row and step. */
 export const THOROUGH = SOAK || process.env["TEST_GUARDS"] === "1";
 
-/** The closing line does not count a skipped test with this in its title: dev/lab/suites/jestRun.ts. */
+/**
+ * The closing line does not count a skipped test with this in its title: dev/lab/suites/jestRun.ts.
+ */
 const LEFT_TO_SOAK = "(soak)";
 const leftToSoak = (title: string): void => test.skip(`${title} ${LEFT_TO_SOAK}`, () => undefined);
 

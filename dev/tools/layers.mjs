@@ -48,7 +48,9 @@ const BUILDS_ON = {
 
 /** `layer` is undefined outside the product. `below`: the rest of the path, in parts. */
 function locate(file) {
-  const parts = relative(ROOT, file).replace(/\.[jt]s$/, "").split("/");
+  const parts = relative(ROOT, file)
+    .replace(/\.[jt]s$/, "")
+    .split("/");
   if (parts[0] !== "src" && parts[0] !== "components") return { below: parts };
   if (parts[0] === "src") parts.shift();
   const feature = parts[0] in MAY_IMPORT ? undefined : parts.shift();

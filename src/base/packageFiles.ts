@@ -8,7 +8,9 @@ export function packageDirectory(directory = __dirname): string {
   return isFound ? directory : packageDirectory(dirname(directory));
 }
 
-/** Compiled code takes its scripts from bin/, where they have its version. Tests take the sources. */
+/**
+ * Compiled code takes its scripts from bin/, where they have its version. Tests take the sources.
+ */
 export function codeDirectory(): string {
   const root = packageDirectory();
   return relative(root, __dirname).startsWith("bin") ? join(root, "bin") : root;

@@ -21,8 +21,8 @@
  * drift.
  */
 import { z } from "zod";
-import { deletedClaimSchema } from "../pvcs/contract/deletedPvcs";
-import type { DeletedClaim } from "../pvcs/contract/deletedPvcs";
+import { deletedPvcSchema } from "../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../pvcs/contract/deletedPvcs";
 
 /** The environment variable with the path of the file. Unset: Pulumi runs without the CLI. */
 export const CONFIRMATION_FILE_ENV = "PULUMI_MICROVM_CONFIRMATION";
@@ -67,7 +67,7 @@ export const confirmationSchema = z.object({
   /** By the machine-id of the host. */
   erasures: z.record(z.string(), erasure),
   /** The PVCs that are being deleted, and whose pods may end. Absent: none. */
-  claims: z.array(deletedClaimSchema).optional(),
+  claims: z.array(deletedPvcSchema).optional(),
   /** The words of contract/consent.ts for the questions that the user has answered. */
   consents: z.array(z.string()).optional(),
   /** True: the stack is a copy, whose data goes with each host that leaves it. */
@@ -80,9 +80,9 @@ export type ConfirmedLosses = z.infer<typeof confirmationSchema>;
 export const NOTHING_CONFIRMED: ConfirmedLosses = { removals: {}, wipes: {}, erasures: {} };
 
 /** A volume that is retained since the question is a smaller loss, and needs no new answer. */
-export function isClaimLossConfirmed(
+export function isPvcLossConfirmed(
   confirmation: ConfirmedLosses | undefined,
-  now: DeletedClaim,
+  now: DeletedPvc,
 ): boolean {
   const claims = confirmation?.claims ?? [];
   return claims.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));

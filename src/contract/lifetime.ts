@@ -2,7 +2,7 @@
  * Reads the inputs that say how long a stack lasts, as values that say what to do. Resources read
  * these values, and never ask whether the stack is a temporary cluster. Pure.
  */
-import { parseCopyStackName } from "../temporaryClusters/contract/stackNames";
+import { parseTemporaryStackName } from "../temporaryClusters/contract/stackNames";
 
 /** The input of `Backups`, and of the cluster in the provider's configuration. */
 export const recoverabilityInput = (isRecoverable: boolean): { isTemporary: boolean } => ({
@@ -49,4 +49,4 @@ export function leaseRemedy(stacks: readonly { lease?: string | undefined }[]): 
 
 /** The stack whose configuration a run with a lease has. `copy up` sets the lease. */
 export const leasedConfigStack = (stack: string | undefined, lease: unknown): string | undefined =>
-  lease === undefined ? undefined : parseCopyStackName(stack ?? "")?.of;
+  lease === undefined ? undefined : parseTemporaryStackName(stack ?? "")?.of;

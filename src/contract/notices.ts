@@ -6,7 +6,7 @@
 import { z } from "zod";
 import { planBasisSchema } from "./confirmation";
 import { questionSchema } from "./consent";
-import { claimLossSchema } from "../pvcs/contract/deletedPvcs";
+import { pvcLossSchema } from "../pvcs/contract/deletedPvcs";
 import { fluxPlanSchema } from "./fluxPlan";
 import { fromJson, isJsonMap } from "./json";
 
@@ -126,10 +126,11 @@ const providerNotice = z.discriminatedUnion("kind", [
   notice("flux", fluxPlanSchema.shape),
   // The Services that a resource makes unreachable when it takes members of the cluster down.
   notice("services", outageLists),
-  // The same for a member that the cluster's plan has, in case the run takes only some of its steps.
+  // The same for a member that the cluster's plan has, in case the run takes only some of its
+  // steps.
   notice("memberAlone", outageLists),
   // A PVC that is being deleted, and whose pod the resource ends.
-  notice("claimLoss", { loss: claimLossSchema }),
+  notice("claimLoss", { loss: pvcLossSchema }),
   // What the host has of a VM or a volume that is new to the state, or of a volume with `wipe`.
   notice("found", { found: hostLeftoverKind }),
   // A call of the engine failed. The engine shows the same as text.

@@ -44,7 +44,8 @@ export async function checkOwnModules(inspect: RunShell, flake: FlakeSnapshot): 
 
 /** The first file of this package that a copy of the modules lacks, or has in another form. */
 export function findOtherModuleFile(copy: string, root = packageDirectory()): string | undefined {
-  return listNixFolders(root).flatMap((folder) => listPathsBelow(root, folder))
+  return listNixFolders(root)
+    .flatMap((folder) => listPathsBelow(root, folder))
     .filter((path) => fileTypeAt(join(root, path)) === "file")
     .find((path) => tryReadFile(join(root, path)) !== tryReadFile(join(copy, path)));
 }

@@ -2,41 +2,41 @@
 import { NOT_NEEDED, asRead, asUnread, knownValue, recordGaps, takeReading } from "../base/reading";
 import type { Reading, UnreadPart } from "../base/reading";
 import { within } from "../base/wait";
-import { isOnRbd, locateClaims } from "../pvcs/clients/location";
-import type { ClaimStatus } from "../pvcs/clients/location";
+import { isOnRbd, locatePvcs } from "../pvcs/clients/location";
+import type { PvcStatus } from "../pvcs/clients/location";
 import type { VolumeDirectory } from "../pvcs/clients/directories";
-import { withLikelyClaims } from "../pvcs/clients/directoryOwners";
+import { withLikelyPvcs } from "../pvcs/clients/directoryOwners";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../pvcs/clients/localData";
 import type { VolumeData, WorkerDisks } from "../pvcs/clients/localData";
 import {
   APP_LISTS,
   CLUSTER_WIDE_LISTS,
-  findTerminatingClaims,
+  findTerminatingPvcs,
   findTerminatingObjects,
 } from "../clients/apps/terminating";
-import type { TerminatingClaim, TerminatingObject } from "../clients/apps/terminating";
+import type { TerminatingPvc, TerminatingObject } from "../clients/apps/terminating";
 import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
 import type { UnreadyWorkload } from "../clients/apps/unready";
 import { needsNoBackup, readBackupSettings } from "../backups/clients/installation";
 import type { InstalledBackups } from "../backups/clients/installation";
-import type { ClaimBackups } from "../backups/clients/judge";
+import type { PvcBackups } from "../backups/clients/judge";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
 import { withSharedLists } from "../clients/kube/sharedLists";
 import {
-  mountedClaims,
+  mountedPvcs,
   isVolumeBound,
   isVolumeReleased,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   pvcTitle,
 } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
 import { listOwedData } from "../pvcs/clients/owed/records";
 import type { OwedData } from "../pvcs/contract/owedData";
 import type { ClusterMember } from "../contract/resources/config";
-import { observeClaimBackups, observeDailyCheck } from "../backups/observation/pvcBackups";
+import { observePvcBackups, observeDailyCheck } from "../backups/observation/pvcBackups";
 import type { DailyCheck } from "../backups/observation/pvcBackups";
 import type { ReadContext } from "./connections";
 import { observeDiskReports } from "./diskReports";
@@ -52,14 +52,14 @@ export interface AppsStatus {
   stalls: Reading<MemberStall[]>;
   unready: Reading<UnreadyWorkload[]>;
   /** Those that have a volume. */
-  claims: Reading<ClaimStatus[]>;
+  claims: Reading<PvcStatus[]>;
   /** The PVCs that wait for their data. */
   owed: Reading<OwedData[]>;
-  terminatingClaims: Reading<TerminatingClaim[]>;
+  terminatingClaims: Reading<TerminatingPvc[]>;
   /** One reading for each other kind. */
   terminating: Reading<TerminatingObject[]>[];
   /** Both are undefined if the cluster has no bucket. */
-  backups: Reading<ClaimBackups | undefined>;
+  backups: Reading<PvcBackups | undefined>;
   dailyCheck: Reading<DailyCheck | undefined>;
   /** The PVCs that need no backup, also without a bucket. */
   excludedClaims: Reading<string[]>;
@@ -126,13 +126,13 @@ export async function readAppsStatus(
     return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
   let diskReports: MemberDiskReport[] | undefined;
-  const readClaims = async (): Promise<ClaimStatus[]> => {
+  const readClaims = async (): Promise<PvcStatus[]> => {
     diskReports = await observeDiskReports(context);
     const disks = await openWatchedDisks(context, gaps);
     const suspects =
       depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
     const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
-    return locateClaims(objects, { ...disks, suspects, workloads }, tryRead);
+    return locatePvcs(objects, { ...disks, suspects, workloads }, tryRead);
   };
   const listPods = () => tryRead("the pods", objects.list(APP_LISTS.Pod, ONE_PAGE));
   const owing = takeReading("the PVCs that wait for data", listOwedData(objects));
@@ -140,7 +140,7 @@ export async function readAppsStatus(
   const withBucket = <T>(read: (settings: InstalledBackups) => Promise<T>) =>
     installed.then((settings) => settings && read(settings));
   const readBackups = (settings: InstalledBackups) =>
-    observeClaimBackups(context, objects, settings, gaps, now);
+    observePvcBackups(context, objects, settings, gaps, now);
   const readCheck = (settings: InstalledBackups) => observeDailyCheck(objects, settings);
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });
 
@@ -148,7 +148,7 @@ export async function readAppsStatus(
     await Promise.all([
       readUnready(),
       takeReading("the PVCs", readClaims()),
-      takeReading("the PVCs", findTerminatingClaims(objects, listPods, now)),
+      takeReading("the PVCs", findTerminatingPvcs(objects, listPods, now)),
       takeReading("the backups of PVCs", withBucket(readBackups)),
       takeReading("the check of the backups", withBucket(readCheck)),
       ...lists.map(([kind, path]) =>
@@ -196,7 +196,7 @@ async function withAppsOnSilentNodes(
 }
 
 const listExcludedClaims = async (objects: ObjectApi): Promise<string[]> =>
-  (await listVolumeClaims(objects))
+  (await listPvcs(objects))
     .filter((claim) => needsNoBackup(claim, { excludedNamespaces: [] }))
     .map(({ metadata }) => pvcTitle(metadata));
 
@@ -225,7 +225,7 @@ export async function withStrayDirectories(
   const call = within(context, ANSWER_SECONDS);
   const found = findStrayDirectories(call, "quick", true).then(async (search) => {
     const objects = call.pool.cluster().objects(call);
-    return { ...search, directories: await withLikelyClaims(objects, search.directories) };
+    return { ...search, directories: await withLikelyPvcs(objects, search.directories) };
   });
   const [apps, search] = await Promise.all([reading, takeReading("the PVCs", found)]);
   if (!search.isRead) return { ...apps, strayDirectories: search };
@@ -256,7 +256,7 @@ async function findLostReleasedVolumes(
 async function listAwaitedClaims(objects: ObjectApi): Promise<Set<string>> {
   const query = { ...ONE_PAGE, fieldSelector: "status.phase=Pending" };
   const claims = (await objects.list("/api/v1/pods", query)).flatMap((pod) =>
-    mountedClaims(pod).map((name) => `${pod.metadata.namespace}/${name}`),
+    mountedPvcs(pod).map((name) => `${pod.metadata.namespace}/${name}`),
   );
   return new Set(claims);
 }
@@ -314,7 +314,7 @@ export async function observeVolumeData(
   }
   if (!isVolumeBound(volume)) return UNKNOWN_VOLUME_DATA;
   const objects = cluster.objects(limits);
-  const claims = await locateClaims(objects, {
+  const claims = await locatePvcs(objects, {
     ...disks,
     workloads: await listAllWorkloads(objects),
   });

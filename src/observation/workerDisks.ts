@@ -12,7 +12,7 @@ import type { ReadContext } from "./connections";
 import { contactGuest } from "./guests";
 import type { GuestContactResult, GuestLocation } from "./guests";
 
-/** For `locateClaims` and `observeLocalData`. A guest that does not answer is no error. */
+/** For `locatePvcs` and `observeLocalData`. A guest that does not answer is no error. */
 export function openWorkerDisks(context: ReadContext, nodes: WorkerDisks["nodes"]): WorkerDisks {
   const { pool } = context;
   return {

@@ -6,12 +6,12 @@ import { sha256 } from "../base/hash";
 import { isSiteModule } from "../base/project";
 import { decodeUtfText, normalizeLineBreaks } from "../base/utfText";
 import { pulumiCommand } from "../contract/commands";
-import type { NumberedCopy } from "../temporaryClusters/contract/stackNames";
+import type { NumberedCluster } from "../temporaryClusters/contract/stackNames";
 import { unlessThrown, errorText } from "../contract/errors";
 import { parseValues, sortJsonKeys } from "../contract/json";
 import { siteClusterWarnings } from "./cluster/warnings";
-import { buildCopyModels } from "../temporaryClusters/site/models";
-import { checkCopyRules } from "../temporaryClusters/site/rules";
+import { buildTemporaryModels } from "../temporaryClusters/site/models";
+import { checkTemporarySiteRules } from "../temporaryClusters/site/rules";
 import { absoluteFlakeRef } from "./flakePath";
 import type { FileKind, Paths } from "./flakePath";
 import { hostLockOutWarnings, findExampleSshKeys } from "./hypervisor/lockOut";
@@ -48,7 +48,7 @@ export interface LoadedSite {
 interface Reader {
   /** Default: the name of the file. */
   stack?: string;
-  copy?: NumberedCopy;
+  copy?: NumberedCluster;
 }
 
 /** Each site as this process has last loaded it, with clean values, by its absolute path. */
@@ -99,7 +99,7 @@ export function lastSiteExport(file: string): string {
 }
 
 /** Whether the file has the key `copies`. Undefined if it cannot be read as YAML, or be run. */
-export function hasCopiesKey(file: string): boolean | undefined {
+export function hasTemporaryClustersKey(file: string): boolean | undefined {
   if (isSiteModule(file)) return unlessThrown(() => "copies" in parseValues(lastSiteExport(file)));
   const bytes = unlessThrown(() => readUpTo(file, LIMITS.bytes));
   const tree = bytes && documentOf(bytes).tree;
@@ -206,7 +206,11 @@ function read(
   if (checked.file === undefined) return { issues: [...known, ...checked.issues] };
   const paths = pathsFrom(dirname(resolve(file)));
   const draft = resolveSiteDraft(checked.file, paths);
-  const issues = [...known, ...checked.issues, ...checkSiteRules(draft, checkCopyRules(draft))];
+  const issues = [
+    ...known,
+    ...checked.issues,
+    ...checkSiteRules(draft, checkTemporarySiteRules(draft)),
+  ];
   if (issues.length > 0) return { issues };
   lastContents.set(resolve(file), clean.value);
   const warnings = [
@@ -218,7 +222,7 @@ function read(
   if (draft.copies === undefined && wanted.number === undefined) {
     return { model: draftToModel(draft), issues: warnings };
   }
-  return { issues: warnings, ...buildCopyModels(draft, paths, wanted) };
+  return { issues: warnings, ...buildTemporaryModels(draft, paths, wanted) };
 }
 
 function locate(issue: Issue, document: SiteDocument, file: string): LocatedIssue {

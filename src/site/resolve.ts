@@ -1,8 +1,8 @@
 /** The site file as a draft: each default is filled in, and each reference is resolved. Pure. */
-import type { NumberedCopy } from "../temporaryClusters/contract/stackNames";
+import type { NumberedCluster } from "../temporaryClusters/contract/stackNames";
 import { familyIp } from "../contract/ip";
 import { resolveCluster } from "./cluster/resolve";
-import { COPIES_SITE_KEYS } from "../temporaryClusters/site/schema";
+import { TEMPORARY_CLUSTER_KEYS } from "../temporaryClusters/site/schema";
 import { isIndirectFlakeRef } from "./flakePath";
 import type { Paths } from "./flakePath";
 import { resolveGitOpsDraft } from "./gitops/resolve";
@@ -21,7 +21,7 @@ import { resolveVms } from "./vm/resolve";
 export type SiteDraft = ReturnType<typeof resolveSiteDraft>;
 
 /** Reads each section of a file that has passed the schema. `copy`: the copy that it is for. */
-export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy) {
+export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCluster) {
   const keys = read(TOP_LEVEL_SITE_KEYS, file);
   const flake = keys.flake.value;
   const { agent, identityFiles, ...ssh } = read(SSH_SITE_KEYS, file.at("ssh"));
@@ -35,7 +35,7 @@ export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCopy
     .names.map((name) =>
       resolveHypervisor(file, name, resolveHostNetworks(file, name, networks, vms)),
     );
-  const copies = file.at("copies").ifPresent((place) => read(COPIES_SITE_KEYS, place));
+  const copies = file.at("copies").ifPresent((place) => read(TEMPORARY_CLUSTER_KEYS, place));
   const count = copies?.count.value ?? 1;
   const cluster = file
     .at("cluster")

@@ -1,7 +1,7 @@
 /** The schema of the site file. site.schema.json and docs/site-file.md are generated from it. */
 import { z } from "zod";
 import { siteClusterSchema } from "./cluster/schema";
-import { copiesSchema } from "../temporaryClusters/site/schema";
+import { temporaryClustersSchema } from "../temporaryClusters/site/schema";
 import { gitOpsSchema } from "./gitops/schema";
 import { hypervisorSchema, siteSshSchema } from "./hypervisor/schema";
 import { namedNetworkSchema, vmNetworkSchema } from "./network/schema";
@@ -21,7 +21,7 @@ export const TOP_LEVEL_SITE_KEYS = {
       "[protected and imported data](operations.md#erase-a-stack). A temporary cluster " +
       "always has erase.",
   ),
-  copies: copiesSchema.optional(),
+  copies: temporaryClustersSchema.optional(),
   ssh: siteSshSchema.optional(),
   network: vmNetworkSchema.optional(),
   networks: z

@@ -4,12 +4,15 @@ import { parseDocument } from "yaml";
 import { tryReadFile } from "../base/files";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
-import { parseCopyStackName, copyStackName } from "../temporaryClusters/contract/stackNames";
-import type { NumberedCopy } from "../temporaryClusters/contract/stackNames";
+import {
+  parseTemporaryStackName,
+  temporaryStackName,
+} from "../temporaryClusters/contract/stackNames";
+import type { NumberedCluster } from "../temporaryClusters/contract/stackNames";
 import { unlessThrown } from "../contract/errors";
 import { normalizeBucketAddress, withClusterFingerprint } from "../backups/site/bucket";
 import { compareWithOtherSites } from "../temporaryClusters/site/otherSites";
-import { hasCopiesKey, loadSiteWithWarnings, tryLoadSites } from "./load";
+import { hasTemporaryClustersKey, loadSiteWithWarnings, tryLoadSites } from "./load";
 import type { LoadedSite } from "./load";
 import type { SiteModel } from "./model";
 import { SiteError } from "./parse/issues";
@@ -21,7 +24,7 @@ export interface StackSite {
   /** Default: the name of the file. */
   stack?: string;
   /** Only for the stack of a copy. */
-  copy?: NumberedCopy;
+  copy?: NumberedCluster;
   /** Its directory. Without it, the site is not compared with other ones. */
   project?: string;
 }
@@ -32,7 +35,7 @@ export interface StackSite {
  */
 export function findStackSiteFile(project: string, stack: string, configured?: string): StackSite {
   const ownFile = (): string => siteFileOf(project, stack, configured);
-  const copy = parseCopyStackName(stack);
+  const copy = parseTemporaryStackName(stack);
   if (copy !== undefined) {
     const files = siteFilesByStack(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
@@ -40,7 +43,7 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
     const isCopy =
       file !== undefined &&
       parse(file).name !== stack &&
-      (hasCopiesKey(file) ?? configured === undefined);
+      (hasTemporaryClustersKey(file) ?? configured === undefined);
     if (isCopy) return { file, stack, copy, project };
   }
   return { file: ownFile(), stack, project };
@@ -61,12 +64,12 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
  * depends on the CA of its cluster.
  */
 export function stackRepository(bucket: string, site: StackSite, caFingerprint?: string): string {
-  const address = `${normalizeBucketAddress(bucket)}/${claimBackupPath(site)}`;
+  const address = `${normalizeBucketAddress(bucket)}/${pvcBackupPath(site)}`;
   return site.copy ? withClusterFingerprint(address, caFingerprint) : address;
 }
 
 /** PROJECT.STACK: the directory of its backups. A restic server allows only a few levels. */
-export function claimBackupPath({
+export function pvcBackupPath({
   file,
   project = ".",
   stack = parse(file).name,
@@ -90,14 +93,15 @@ export function requireOneSiteFile({ project, file, stack, copy }: StackSite): v
 export const ownsSiteFile = (site: StackSite): boolean => site.copy === undefined;
 
 /** The stack that the name of this one derives from, if its site is that of several stacks. */
-export const patternStackOf = (stack: string): string => parseCopyStackName(stack)?.of ?? stack;
+export const patternStackOf = (stack: string): string =>
+  parseTemporaryStackName(stack)?.of ?? stack;
 
 /** Whether the file is that of several stacks. Undefined if it cannot be read. */
-export const isPatternFile = (file: string): boolean | undefined => hasCopiesKey(file);
+export const isPatternFile = (file: string): boolean | undefined => hasTemporaryClustersKey(file);
 
 /** The stack of a model that was loaded from the site of `stack`. */
 export const stackOfModel = (stack: string, model: SiteModel | undefined): string =>
-  model?.copy === undefined ? stack : copyStackName(model.copy);
+  model?.copy === undefined ? stack : temporaryStackName(model.copy);
 
 /** The models that a stack stands for: those of dev-1, dev-2 and so on for dev, otherwise one. */
 export const deployedModels = ({ model, copies }: LoadedSite): SiteModel[] =>
@@ -108,6 +112,6 @@ export function guessStackModels(files: ReadonlyMap<string, string>, stack: stri
   const owner = files.has(stack) ? stack : patternStackOf(stack);
   const file = files.get(owner);
   const models = file === undefined ? [] : (unlessThrown(() => tryLoadSites(file, owner)) ?? []);
-  const own = models.filter(({ copy }) => copy?.number === parseCopyStackName(stack)?.number);
+  const own = models.filter(({ copy }) => copy?.number === parseTemporaryStackName(stack)?.number);
   return own.length > 0 ? own : models;
 }

@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, readdirSync, rmSync, writeFileSync
 import { totalmem } from "node:os";
 import { errorText } from "../../src/base/errors";
 import { makeOwnershipRecord } from "../../src/base/ownership";
-import { sharedClaimName } from "../../src/provider/resources/hypervisor/hostRecords";
+import { sharedTenancyName } from "../../src/provider/resources/hypervisor/hostRecords";
 import type { WireValue, WireMap } from "../../src/base/wire";
 import { DOCS } from "../../src/contract/manual";
 import type { Sandbox } from "../scripts/sandbox";
@@ -192,7 +192,7 @@ test("the same name of a cluster from an older version only causes a warning", a
   const state = await create(prod);
   const urn = urnOf("prod", "Hypervisor");
   const older = makeOwnershipRecord(urn, { shared: true, wants: [], leaving: [] });
-  box.write(`state/hosts/${sharedClaimName(urn)}.json`, `${older}\n`);
+  box.write(`state/hosts/${sharedTenancyName(urn)}.json`, `${older}\n`);
   await create(lab, { cluster: "production" });
   const claimed = await update(prod, state, { cluster: "production" });
   expect(claims().filter((text) => text.includes('"cluster":"production"'))).toHaveLength(2);
@@ -200,7 +200,7 @@ test("the same name of a cluster from an older version only causes a warning", a
   await prod.logged("cluster production: its name is used by stack lab of project site");
 
   // After `pulumi stack rename`, docs/import.md removes the claim.
-  rmSync(box.path(`state/hosts/${sharedClaimName(urn)}.json`));
+  rmSync(box.path(`state/hosts/${sharedTenancyName(urn)}.json`));
   await stacks.newRun(prod);
   const oldInputs = await inputsOf(prod, { cluster: "production" });
   expect(await prod.update("Hypervisor", "hv1", claimed, oldInputs, 0, { oldInputs })).toEqual(

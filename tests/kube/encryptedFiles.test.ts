@@ -5,7 +5,12 @@ import { ageRecipientsOf } from "../../src/gitops/decryption";
 import { forecast } from "../../src/gitops/forecast/forecast";
 import { PROGRAMS } from "../../src/gitops/tree/commands";
 import { loadGitOps } from "../../src/gitops/readGitOps";
-import { addOnDirectory, ensureAddOn, ensureK0s, k0sDirectory } from "../../dev/lab/kubernetes/ensure";
+import {
+  addOnDirectory,
+  ensureAddOn,
+  ensureK0s,
+  k0sDirectory,
+} from "../../dev/lab/kubernetes/ensure";
 import { removeTrees, treeOf } from "../unit/gitops/simpleTree";
 
 const BUILD_TIMEOUT_MS = 7_200_000;

@@ -12,7 +12,7 @@ import type { JsonMap } from "../../src/gitops/tree/json";
 import { takeSnapshotOfApp } from "../../src/observation/judge/snapshot";
 import { removeLostMembers } from "../../src/recovery/provider/recover";
 import {
-  findClaimLosses,
+  findPvcLosses,
   findReplacementObstacles,
   requirePodsMayEnd,
 } from "../../src/provider/rollout/endingPods";
@@ -247,7 +247,7 @@ describe("a PVC that is being deleted", () => {
 
   const holderOf = async ({ name }: PvcName) =>
     (await podsOn(NODE)).find(({ claims }) => claims?.includes(name));
-  const losses = async () => findClaimLosses(await api(), { nodes: [node(NODE)] });
+  const losses = async () => findPvcLosses(await api(), { nodes: [node(NODE)] });
 
   /** Writes a file, deletes the PVC under its pod, and returns the volume. */
   async function deleteInUse(claim: PvcName): Promise<string> {

@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { CopyStackBackend, Locked } from "../../src/commands/lock/backend";
-import { CopyLeases } from "../../src/temporaryClusters/commands/leases";
+import { TaggedStackBackend, Locked } from "../../src/commands/lock/backend";
+import { TemporaryLeases } from "../../src/temporaryClusters/commands/leases";
 import { cancelKilledUpdate } from "../../src/commands/lock/leftLocks";
 import { runEngine } from "../../src/commands/pulumi/engine";
 import { ensureEngine, pathWithEngine } from "../../dev/lab/install/engine";
@@ -14,7 +14,7 @@ const STATE = join(directory, ".pulumi/stacks/site/dev-1.json");
 const TAGS = STATE.replace(/json$/, "pulumi-tags");
 const LOCKS = join(directory, ".pulumi/locks/organization/site/dev-1");
 const before = process.env;
-let backend: CopyStackBackend;
+let backend: TaggedStackBackend;
 
 beforeAll(async () => {
   await ensureEngine();
@@ -32,7 +32,7 @@ beforeAll(async () => {
     env: process.env,
     stdio: "pipe",
   });
-  backend = await CopyStackBackend.open({ directory, stack: "dev" }, join(directory, "scratch"));
+  backend = await TaggedStackBackend.open({ directory, stack: "dev" }, join(directory, "scratch"));
   expect(await backend.create("dev-1")).toBe(true);
 }, 1_800_000);
 afterAll(() => {
@@ -73,7 +73,7 @@ test("a stack that cannot be read is an error, and is not created again", async 
 });
 
 test("a lease that cannot be read is not taken for none", async () => {
-  const leases = new CopyLeases(backend);
+  const leases = new TemporaryLeases(backend);
   expect(await leases.read("dev-1")).toMatchObject({ lease: undefined });
   writeFileSync(TAGS, "damaged");
   await expect(leases.read("dev-1")).rejects.toThrow("cannot read the tags of dev-1");

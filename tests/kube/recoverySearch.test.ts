@@ -18,9 +18,9 @@ import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
 import { RECORDED_MARKS, unpackRecordedBucket } from "../../dev/lab/release/bucket";
 import { Recording } from "../../dev/lab/release/recording";
 import { listBackups } from "../../src/backups/observation/clusterBackups";
-import { findClusterBackups, listClaimBackups } from "../../src/backups/commands/cluster/search";
+import { findClusterBackups, listPvcBackups } from "../../src/backups/commands/cluster/search";
 import { stackSecrets } from "../../src/commands/pulumi/config";
-import { planClaimsForRecovery } from "../../src/recovery/commands/recover/pvcPlan";
+import { planPvcsForRecovery } from "../../src/recovery/commands/recover/pvcPlan";
 import { messageWithRemedy } from "../../src/commands/terminal/errors";
 
 jest.mock("../../src/backups/observation/clusterBackups");
@@ -84,10 +84,10 @@ test("the backup of the cluster has its marks, and can be fetched", async () => 
 });
 
 test("a new cluster gets the last backup of a PVC, or a choice of two volumes", async () => {
-  const backups = await listClaimBackups(searchWith());
+  const backups = await listPvcBackups(searchWith());
   const nothing = { volumes: [], directories: [], unreadVms: [], stated: [], recovery: undefined };
   const site = { owed: [], workers: [], isLocal: () => true, cluster: { state: "new" } };
-  const planned = planClaimsForRecovery({ ...nothing, ...backups, ...site });
+  const planned = planPvcsForRecovery({ ...nothing, ...backups, ...site });
   expect(planned.filter(({ claim }) => claim.startsWith("shop/"))).toMatchObject([
     { claim: "shop/notes", snapshot: { id: backups.snapshots.get("shop/notes")?.[1]?.id } },
     { claim: "shop/orders", action: "restore" },
@@ -97,11 +97,11 @@ test("a new cluster gets the last backup of a PVC, or a choice of two volumes", 
 
 test("another stack has no backups", async () => {
   const search = searchWith({ flags: { directory: scratch, stack: "other" } });
-  expect(await listClaimBackups(search)).toEqual({ snapshots: new Map(), isBucketUnread: false });
+  expect(await listPvcBackups(search)).toEqual({ snapshots: new Map(), isBucketUnread: false });
 });
 
 test("a bucket that does not open is refused, unless the user goes on without it", async () => {
-  const refusal = (more = {}) => listClaimBackups(searchWith(more)).catch(messageWithRemedy);
+  const refusal = (more = {}) => listPvcBackups(searchWith(more)).catch(messageWithRemedy);
   secrets.set("backupPassword", "typo");
   expect(await refusal()).toMatch(/wrong password[^]*backup setup[^]*--skip-unreadable/);
   secrets.delete("backupPassword");

@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { groupByClaim } from "../../src/backups/clients/receipts";
+import { groupByPvc } from "../../src/backups/clients/receipts";
 import { Restic } from "../../src/backups/clients/restic";
-import { chooseClaimSnapshotsToForget } from "../../src/backups/clients/retention";
+import { choosePvcSnapshotsToForget } from "../../src/backups/clients/retention";
 import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../src/backups/contract/backups";
 import { parseVmMarks } from "../../src/recovery/contract/vmMarks";
 import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
@@ -33,7 +33,7 @@ describe.each(releasesWith(REPOSITORIES))("the bucket of %s", (commit, recording
   });
 
   test("has complete backups, each with its volume and its file", async () => {
-    const claims = groupByClaim(await restic.listSnapshots());
+    const claims = groupByPvc(await restic.listSnapshots());
     expect([...claims.keys()]).toEqual(expect.arrayContaining(["hello/visits", "shop/orders"]));
     const read = async (claim: string, file: string) => {
       const snapshots = listClaimSnapshots(claims.get(`shop/${claim}`) ?? [], claim);
@@ -50,8 +50,8 @@ describe.each(releasesWith(REPOSITORIES))("the bucket of %s", (commit, recording
 
   test("keeps the backup of a former volume in the strictest pruning", async () => {
     const all = await restic.listSnapshots();
-    const ids = chooseClaimSnapshotsToForget(all, new Set(), retentionSchema.parse({}), Infinity);
-    const left = groupByClaim(all.filter(({ id }) => !ids.includes(id)));
+    const ids = choosePvcSnapshotsToForget(all, new Set(), retentionSchema.parse({}), Infinity);
+    const left = groupByPvc(all.filter(({ id }) => !ids.includes(id)));
     // Each backup has its receipt, and that of the former volume keeps the rest of its run.
     expect(["shop/notes", "shop/photos"].map((claim) => left.get(claim)?.length)).toEqual([4, 4]);
   });

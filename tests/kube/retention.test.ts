@@ -4,7 +4,7 @@ import { errorText } from "../../src/base/errors";
 import { silentLog } from "../../src/base/log";
 import { parseProviderConfig } from "../../src/base/parseConfig";
 import { HOLDER_LABEL } from "../../src/backups/contract/backups";
-import { RESTORING_CLAIM } from "../../src/backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../src/backups/contract/pvcBackups";
 import { purgeReleasedVolume } from "../../src/commands/erase/purge";
 import { exitCodeForError } from "../../src/commands/terminal/errors";
 import type { Terminal } from "../../src/commands/terminal/terminal";
@@ -13,13 +13,16 @@ import { PV_API, pvcApiPath, pvcTitle } from "../../src/clients/kube/volumes";
 import { FORMER_RECLAIM_LABEL } from "../../src/pvcs/contract/retention";
 import { getPvc, getPersistentVolume } from "../../src/clients/kube/volumes";
 import type { PvcName } from "../../src/clients/kube/volumes";
-import { divideClaimHistory } from "../../src/backups/clients/history";
+import { dividePvcHistory } from "../../src/backups/clients/history";
 import type { VolumeContent } from "../../src/pvcs/commands/reattach/contents";
 import { helmMerge } from "../../src/gitops/tree/json";
 import { HostPool } from "../../src/provider/lifecycle/pool";
 import type { Context } from "../../src/provider/lifecycle/resource";
 import { volumeRetentionResource } from "../../src/pvcs/provider/retention";
-import { eraseReleasedVolume, findErasableVolume } from "../../src/pvcs/commands/erase/releasedVolume";
+import {
+  eraseReleasedVolume,
+  findErasableVolume,
+} from "../../src/pvcs/commands/erase/releasedVolume";
 import { readRetention } from "../../src/pvcs/commands/releasedVolumes";
 import { followRemedy } from "../remedies/follow";
 import type { Operator } from "../remedies/follow";
@@ -169,7 +172,7 @@ describe("up", () => {
       const spec = podSpec({ name: "scratch", ephemeral });
       await storage.apply({ apiVersion: "v1", kind: "Pod", metadata: inShop("batch"), spec });
       const scratch = await storage.volumeOf(inShop("batch-scratch"));
-      const annotations = { [RESTORING_CLAIM]: "shop/data" };
+      const annotations = { [RESTORING_PVC]: "shop/data" };
       await storage.apply(helmMerge(claimOf(inShop("interim")), { metadata: { annotations } }));
       const restoring = await storage.volumeOf(inShop("interim"));
       const setBack = await made(inShop("set-back"), "c");
@@ -426,7 +429,7 @@ describe("reattach", () => {
     expect(await reattach(old, request)).toMatchObject({ claim: "store/moved", replaced: [empty] });
     const ofEmpty = { id: "1", time: "2020-01-01T00:00:00Z" };
     const moved = await getPersistentVolume(storage.objects, old);
-    expect(divideClaimHistory([ofEmpty], moved)).toMatchObject({ unrestored: [], foreign: [] });
+    expect(dividePvcHistory([ofEmpty], moved)).toMatchObject({ unrestored: [], foreign: [] });
   });
 
   test("reserves a volume for another name, which can be corrected", async () => {

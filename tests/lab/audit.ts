@@ -1,4 +1,6 @@
-/** What the API servers of the lab did, by their audit logs: dev/lab/flake/scripts/k0s/audit.yaml. */
+/**
+ * What the API servers of the lab did, by their audit logs: dev/lab/flake/scripts/k0s/audit.yaml.
+ */
 import { z } from "zod";
 import { ADMIN_ACCOUNT } from "../../src/clients/k0s/adminAccount";
 import { on } from "./lab";

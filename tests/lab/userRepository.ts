@@ -28,7 +28,9 @@ export class UserRepository extends Repository {
 
   /** The lab's hosts and VMs, and the lab's flake: NixOS itself takes a network. */
   pointAtLab(): void {
-    cpSync(join(checkout, "dev", "lab", "flake"), join(this.directory, "systems"), { recursive: true });
+    cpSync(join(checkout, "dev", "lab", "flake"), join(this.directory, "systems"), {
+      recursive: true,
+    });
     this.write(SITE_FILE, labSite().toString());
     this.edit({ flake: "../systems" });
   }

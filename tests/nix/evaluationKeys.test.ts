@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
-import { applyCopyNames } from "../../src/temporaryClusters/site/resolve";
+import { applyTemporaryNames } from "../../src/temporaryClusters/site/resolve";
 import { byName, soakDescribe, soakTest } from "../selection";
 import { run } from "./flakes";
 import { ALL, SiteRepository } from "./siteRepository";
@@ -76,7 +76,7 @@ describe("the template", () => {
     const { model } = repository;
     const take = (number: number): void => {
       const copy = { of: "dev", number };
-      repository.model = applyCopyNames(copy, { ...model, copy });
+      repository.model = applyTemporaryNames(copy, { ...model, copy });
       repository.write(`Pulumi.dev-${number}.yaml`, "config: {}");
     };
     for (const number of [2, 1]) {

@@ -8,7 +8,10 @@ import { checkout } from "../../dev/lab/paths";
 import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
 import type { HostFacts } from "../../src/clients/host/facts/hostFacts";
 import { assembleScript } from "../../src/clients/ssh/script";
-import { findFirewallDrops, portConflicts } from "../../src/provider/resources/hypervisor/otherJobs";
+import {
+  findFirewallDrops,
+  portConflicts,
+} from "../../src/provider/resources/hypervisor/otherJobs";
 import { healthyFacts } from "../grpc/scriptedHost";
 import { evaluate } from "./nix";
 

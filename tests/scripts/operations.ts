@@ -2,7 +2,10 @@
 import { existsSync, mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { makeOwnershipRecord, ownershipRecordPrefix } from "../../src/base/ownership";
-import { hostClaimsDigest, sharedClaimName } from "../../src/provider/resources/hypervisor/hostRecords";
+import {
+  tenanciesDigest,
+  sharedTenancyName,
+} from "../../src/provider/resources/hypervisor/hostRecords";
 import type { Sandbox } from "./sandbox";
 
 export const urn = (stack: string, name: string): string =>
@@ -107,7 +110,7 @@ export function system(box: Sandbox, more: Parameters = {}, stack = "lab", code 
 export function host(box: Sandbox, more: Parameters = {}, stack = "lab"): Parameters {
   const owner = urn(stack, "hv1");
   const record = makeOwnershipRecord(owner, {});
-  const shared = sharedClaimName(owner);
+  const shared = sharedTenancyName(owner);
   const seen = claimsOf(box);
   return { owner: ours(owner), record, name: "host", outdated: shared, shared, seen, ...more };
 }
@@ -116,7 +119,7 @@ export function host(box: Sandbox, more: Parameters = {}, stack = "lab"): Parame
 export function sharedHost(box: Sandbox, more: Parameters = {}, stack = "lab"): Parameters {
   const owner = urn(stack, "hv1");
   const record = makeOwnershipRecord(owner, { shared: true, wants: [], leaving: [] });
-  return host(box, { record, name: sharedClaimName(owner), outdated: "host", ...more }, stack);
+  return host(box, { record, name: sharedTenancyName(owner), outdated: "host", ...more }, stack);
 }
 
 /** Digest of the claims on a host. */
@@ -129,7 +132,7 @@ export function claimsOf(box: Sandbox): string {
     `hosts/${file.replace(".json", "")}`,
     readFileSync(join(directory, file), "utf8").trimEnd(),
   ]);
-  return hostClaimsDigest({ records: new Map(records) });
+  return tenanciesDigest({ records: new Map(records) });
 }
 
 /** A system of a guest. It has this machine's host name, because the scripts compare them. */

@@ -1,7 +1,7 @@
 /** The rule of retention, as the controllers, the provider and the plan of Flux apply it. */
 import { spawnSync } from "node:child_process";
 import { assembleScript } from "../../src/clients/ssh/script";
-import { RESTORING_CLAIM } from "../../src/backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../src/backups/contract/pvcBackups";
 import { FORMER_RECLAIM_LABEL, isToRetain } from "../../src/pvcs/contract/retention";
 
 interface Case {
@@ -34,7 +34,7 @@ test.each<[string, Case, boolean]>([
   const inShell = spawnSync("sh", ["-c", script, "sh", ...words]).status === 0;
   const inProvider = isToRetain(label ? { [FORMER_RECLAIM_LABEL]: label } : {}, {
     className,
-    annotations: restoring ? { [RESTORING_CLAIM]: restoring } : {},
+    annotations: restoring ? { [RESTORING_PVC]: restoring } : {},
     owners: owners.map((one) => ({
       apiVersion: one.replace(/\/\w+$/, ""),
       kind: one.replace(/.*\//, ""),

@@ -6,11 +6,8 @@ import { dirname, join } from "node:path";
 const ROOT = join(__dirname, "..", "..");
 const LIMIT = 15;
 
-const NOT_PRODUCT = /^(tests|dev|lab|bench|tools|support|examples|docs|templates|nixos)\//;
-const FEATURE = new RegExp(
-  "(^|/)(temporaryClusters|copies)/|(contract|services|hypervisor)/copies\\b|" +
-    "fit/sharedStorage|forge/copyComment|init/imageCache",
-);
+const NOT_PRODUCT = /^(tests|dev|examples|docs|templates|nixos)\//;
+const FEATURE = /^src\/temporaryClusters\//;
 
 /** They declare the keys of the site, the flags, and the fields of stored formats. */
 const DECLARATIONS = [

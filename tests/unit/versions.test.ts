@@ -1,5 +1,5 @@
 /** Versions and forms that must agree in several files. A failure names the file to change. */
-import { copyLeaseLabel } from "../../components/lifetime";
+import { tenancyLeaseLabel } from "../../components/lifetime";
 import { MIN_NIX_VERSION } from "../../src/commands/setup/doctor/local";
 import { read } from "../documents";
 
@@ -31,5 +31,5 @@ test.each([
 
 test("the text of a lease keeps the form that 0.7.0 parses on shared hosts", () => {
   const lease = { holder: "pr-17", expires: "2027-01-03" };
-  expect(copyLeaseLabel({ lease })).toBe('held by "pr-17" until 2027-01-03');
+  expect(tenancyLeaseLabel({ lease })).toBe('held by "pr-17" until 2027-01-03');
 });

@@ -1,7 +1,11 @@
 /** Nix on the operator's machine: the machine's own if the product supports it, or Debian's. */
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { MIN_NIX_VERSION, checkMinVersion, toolVersion } from "../../../src/commands/setup/doctor/local";
+import {
+  MIN_NIX_VERSION,
+  checkMinVersion,
+  toolVersion,
+} from "../../../src/commands/setup/doctor/local";
 import { makeOnce } from "../../support/cache";
 import { SUITE, extractPackage, writeLaunchers } from "./debian";
 import { cacheDirectory } from "../paths";

@@ -1,5 +1,9 @@
 /** Generates docs/changes.md from the tables of contract/. Pure. */
-import { UNDETECTED_DRIFT, NON_VM_DRIFT_FACTS, VM_DRIFT_FACTS } from "../../../src/contract/changes/drift";
+import {
+  UNDETECTED_DRIFT,
+  NON_VM_DRIFT_FACTS,
+  VM_DRIFT_FACTS,
+} from "../../../src/contract/changes/drift";
 import type { DriftFact } from "../../../src/contract/changes/drift";
 import {
   VM_CHANGE_EFFECTS,

@@ -1,6 +1,11 @@
 /** Generates docs/commands.md from the commands of the CLI. */
 import type { Command } from "commander";
-import { HELP_NOTES, fullCommandName, listHelpExamples, listVisibleCommands } from "../../../src/cli/help";
+import {
+  HELP_NOTES,
+  fullCommandName,
+  listHelpExamples,
+  listVisibleCommands,
+} from "../../../src/cli/help";
 import { makeProgram } from "../../../src/cli/program";
 import { makeStdioTerminal } from "../../../src/commands/terminal/terminal";
 import { page, table } from "./markdown";

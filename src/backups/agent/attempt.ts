@@ -1,18 +1,13 @@
 /** One attempt to back up the PVCs that a namespace has on this worker. Each gets a receipt. */
 import { randomBytes } from "node:crypto";
 import { errorWithoutRemedy } from "../../base/errors";
-import type { ClaimOutcome } from "../clients/agent";
-import type { PlacedClaim } from "../clients/placement";
-import { claimPathInSnapshot, readSnapshotTags } from "../clients/receipts";
+import type { PvcOutcome } from "../clients/agent";
+import type { PlacedPvc } from "../clients/placement";
+import { pvcPathInSnapshot, readSnapshotTags } from "../clients/receipts";
 import type { ListedSnapshot } from "../clients/receipts";
 import { getPvc, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc } from "../../clients/kube/volumes";
-import {
-  CLAIM_ACCEPTED,
-  CLAIM_DATA_SINCE,
-  MOVED_FROM,
-  REATTACHED,
-} from "../contract/pvcBackups";
+import { PVC_ACCEPTED, PVC_DATA_SINCE, MOVED_FROM, REATTACHED } from "../contract/pvcBackups";
 import { findDamageInBackup } from "./check/damage";
 import { withWorkerLock } from "./lock";
 import { captureMoment } from "./moment/capture";
@@ -29,13 +24,13 @@ import { listWriters, requireLocalWriters } from "./writers";
 
 const MAX_CAUSE_LENGTH = 300;
 
-export interface ClaimToBackUp extends PlacedClaim {
+export interface PvcToBackUp extends PlacedPvc {
   /** Its snapshots and receipts in the bucket. */
   listed: readonly ListedSnapshot[];
 }
 
 /** The share of one PVC in the attempt. */
-interface Part extends ClaimToBackUp {
+interface Part extends PvcToBackUp {
   settings: AttemptSettings;
   captured?: Captured | undefined;
   pauseMs?: number;
@@ -44,9 +39,9 @@ interface Part extends ClaimToBackUp {
 /** A PVC that is deleted or gets another volume meanwhile has no outcome. */
 export async function backUpTogether(
   worker: Worker,
-  claims: readonly ClaimToBackUp[],
+  claims: readonly PvcToBackUp[],
   ofRun: AttemptSettings["tags"],
-): Promise<ClaimOutcome[]> {
+): Promise<PvcOutcome[]> {
   const shared = { ...ofRun, attempt: randomBytes(8).toString("hex"), node: worker.node };
   const parts: Part[] = [];
   for (const one of claims) {
@@ -54,20 +49,20 @@ export async function backUpTogether(
     if (claim !== undefined) parts.push(beginPart(worker, { ...one, claim }, shared));
   }
   await captureParts(worker, parts);
-  const outcomes: ClaimOutcome[] = [];
+  const outcomes: PvcOutcome[] = [];
   for (const part of parts) outcomes.push(...(await endPart(worker, part)));
   return outcomes;
 }
 
 async function readIfStillBound(
   { objects }: Worker,
-  { claim, volume }: PlacedClaim,
+  { claim, volume }: PlacedPvc,
 ): Promise<KubePvc | undefined> {
   const now = await getPvc(objects, claim.metadata);
   return now?.spec.volumeName === volume.metadata.name ? now : undefined;
 }
 
-function beginPart(worker: Worker, target: ClaimToBackUp, shared: AttemptSettings["tags"]): Part {
+function beginPart(worker: Worker, target: PvcToBackUp, shared: AttemptSettings["tags"]): Part {
   const { metadata } = target.claim;
   const settings: AttemptSettings = {
     claim: metadata,
@@ -85,13 +80,10 @@ function beginPart(worker: Worker, target: ClaimToBackUp, shared: AttemptSetting
 }
 
 /** The fields by which backups/clients/history.ts tells the volumes of a PVC apart. */
-function describeVolume({
-  claim: { metadata, spec },
-  volume,
-}: PlacedClaim): AttemptSettings["tags"] {
-  const accepted = metadata.annotations[CLAIM_ACCEPTED];
+function describeVolume({ claim: { metadata, spec }, volume }: PlacedPvc): AttemptSettings["tags"] {
+  const accepted = metadata.annotations[PVC_ACCEPTED];
   const isChosen =
-    REATTACHED in metadata.annotations || CLAIM_DATA_SINCE in volume.metadata.annotations;
+    REATTACHED in metadata.annotations || PVC_DATA_SINCE in volume.metadata.annotations;
   return {
     volume: spec.volumeName,
     from: volume.metadata.annotations[MOVED_FROM],
@@ -103,10 +95,10 @@ function describeVolume({
 }
 
 /** restic compares inodes, so only a snapshot of the volume's live files saves it any reading. */
-function chooseParent({ claim, listed }: ClaimToBackUp): string | undefined {
+function chooseParent({ claim, listed }: PvcToBackUp): string | undefined {
   const isUsable = (one: ListedSnapshot): boolean => {
     const { read, volume = claim.spec.volumeName } = readSnapshotTags(one);
-    const isData = one.paths.includes(claimPathInSnapshot(claim.metadata.name));
+    const isData = one.paths.includes(pvcPathInSnapshot(claim.metadata.name));
     return isData && read !== "moment" && volume === claim.spec.volumeName;
   };
   return listed
@@ -182,7 +174,7 @@ async function findFault(worker: Worker, { claim, captured = {} }: Part): Promis
   return (await findDamageInBackup(worker, captured.snapshot)) ?? {};
 }
 
-async function endPart(worker: Worker, part: Part): Promise<ClaimOutcome[]> {
+async function endPart(worker: Worker, part: Part): Promise<PvcOutcome[]> {
   const { claim, settings, captured, pauseMs } = part;
   const { kind: read, moment } = captured ?? {};
   const { fault, cause } = await findFault(worker, part);

@@ -2,15 +2,15 @@
 import { createHash } from "node:crypto";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { BackupRunRequest, ClaimOutcome } from "../clients/agent";
-import { placeClaims } from "../clients/placement";
-import { groupByClaim } from "../clients/receipts";
+import type { BackupRunRequest, PvcOutcome } from "../clients/agent";
+import { placePvcs } from "../clients/placement";
+import { groupByPvc } from "../clients/receipts";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { getOrCreate, sum } from "../../contract/collections";
 import { unlessThrown } from "../../contract/errors";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../recovery/contract/vmMarks";
 import { backUpTogether } from "./attempt";
-import type { ClaimToBackUp } from "./attempt";
+import type { PvcToBackUp } from "./attempt";
 import { withWorkerLock } from "./lock";
 import type { ifWorkerLockIsFree } from "./lock";
 import type { Worker } from "./worker";
@@ -19,19 +19,19 @@ import type { Worker } from "./worker";
  * Takes each namespace that has a selected PVC on this worker. `withLock` decides what happens to
  * one whose earlier backup still runs.
  */
-export async function backUpWorkerClaims(
+export async function backUpWorkerPvcs(
   worker: Worker,
   { key, time }: BackupRunRequest,
-  select: (candidate: ClaimToBackUp) => boolean,
+  select: (candidate: PvcToBackUp) => boolean,
   withLock: typeof ifWorkerLockIsFree = withWorkerLock,
-): Promise<ClaimOutcome[]> {
-  const outcomes: ClaimOutcome[] = [];
+): Promise<PvcOutcome[]> {
+  const outcomes: PvcOutcome[] = [];
   const cluster = await identifyCluster(worker);
   for (const { name, own, count } of await listNamespaces(worker)) {
     if (!own.some(select)) continue;
     const run = createHash("sha256").update(`${cluster} ${key} ${name}`).digest("hex").slice(0, 8);
     const ofRun = { run, runTime: time, runPvcs: String(count) };
-    let work = (): Promise<ClaimOutcome[] | undefined> =>
+    let work = (): Promise<PvcOutcome[] | undefined> =>
       whileMarked(markOf(worker, name), () => backUpTogether(worker, own, ofRun));
     // All tasks take the locks in the same order.
     for (const volume of own.map((one) => one.volume.metadata.name).sort()) {
@@ -53,7 +53,7 @@ async function identifyCluster({ objects }: Worker): Promise<string> {
 interface NamespaceToBackUp {
   name: string;
   /** Its PVCs on this worker. */
-  own: ClaimToBackUp[];
+  own: PvcToBackUp[];
   /** The number of its PVCs on all workers. */
   count: number;
 }
@@ -61,8 +61,8 @@ interface NamespaceToBackUp {
 /** In the order of their backups. */
 async function listNamespaces(worker: Worker): Promise<NamespaceToBackUp[]> {
   const [placed, snapshots] = await Promise.all([
-    placeClaims(worker.objects, worker.settings),
-    worker.restic.listSnapshots().then(groupByClaim),
+    placePvcs(worker.objects, worker.settings),
+    worker.restic.listSnapshots().then(groupByPvc),
   ]);
   const namespaces = new Map<string, NamespaceToBackUp>();
   for (const one of placed.filter(({ volume }) => volume.spec.volumeMode !== "Block")) {
@@ -85,7 +85,7 @@ async function listNamespaces(worker: Worker): Promise<NamespaceToBackUp[]> {
 }
 
 /** A first backup can take days, so it counts as the largest. */
-const countFiles = ({ listed }: ClaimToBackUp): number =>
+const countFiles = ({ listed }: PvcToBackUp): number =>
   listed.length === 0
     ? Number.MAX_SAFE_INTEGER
     : listed.reduce((most, { content }) => Math.max(most, content?.files ?? 0), 0);

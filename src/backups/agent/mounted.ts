@@ -1,7 +1,7 @@
 /** Runs restic on the files of one volume, which it sees at the path that the snapshots have. */
 import { statfsSync } from "node:fs";
 import { z } from "zod";
-import { claimPathInSnapshot } from "../clients/receipts";
+import { pvcPathInSnapshot } from "../clients/receipts";
 import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
 import { formatBytes } from "../../contract/sizes";
@@ -19,9 +19,9 @@ mount --no-canonicalize --bind -o nosymfollow /proc/self/fd/9 "$2"
 shift 2
 exec "$@" 9<&-`;
 
-/** The start of a command that sees `directory` at the path of this claim. */
+/** The start of a command that sees `directory` at the path of this PVC. */
 export function mountedAs(directory: string, claim: string): string[] {
-  const script = ["sh", "-c", MOUNT, "sh", directory, claimPathInSnapshot(claim)];
+  const script = ["sh", "-c", MOUNT, "sh", directory, pvcPathInSnapshot(claim)];
   return ["unshare", "--mount", "--propagation=slave", ...script];
 }
 

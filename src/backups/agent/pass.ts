@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { Finished } from "../../base/process";
 import { PollAgain, poll } from "../../base/wait";
 import type { RetryAttempt } from "../../base/wait";
-import { claimPathInSnapshot, receiptPath, toSnapshotTags } from "../clients/receipts";
+import { pvcPathInSnapshot, receiptPath, toSnapshotTags } from "../clients/receipts";
 import { RESTIC_EXIT } from "../clients/restic";
 import type { ResticOptions } from "../clients/restic";
 import { resticCause } from "../clients/resticErrors";
@@ -73,7 +73,7 @@ export async function saveFiles(
   attempt: AttemptSettings,
   { kind, directory, moment, parent = attempt.parent, signal, onSaved }: PassRequest,
 ): Promise<ResticPass> {
-  const top = claimPathInSnapshot(attempt.claim.name);
+  const top = pvcPathInSnapshot(attempt.claim.name);
   const doing = `backing up ${pvcTitle(attempt.claim)}`;
   status(doing);
   const showProgress = followResticProgress(doing, status);

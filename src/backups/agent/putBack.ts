@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { ProviderError } from "../../base/errors";
 import { outputOf, runProgram } from "../../base/process";
 import type { AgentRequest, PutBackResult } from "../clients/agent";
-import { claimPathInSnapshot } from "../clients/receipts";
+import { pvcPathInSnapshot } from "../clients/receipts";
 import { getPersistentVolume, getPvc, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } from "./filling";
 import type { FillJob, Filler } from "./filling";
@@ -42,7 +42,7 @@ exec mv -fT "$new" "$path"`;
 type PutBackRequest = Extract<AgentRequest, { task: "putBack" }>;
 export type PutBackJob = FillJob & Pick<PutBackRequest, "path" | "replaces">;
 
-export async function putBackIntoClaim(
+export async function putBackIntoPvc(
   worker: Worker,
   request: PutBackRequest,
 ): Promise<PutBackResult> {
@@ -96,7 +96,7 @@ function findPathToMove({ directory, path, title }: PutBackJob) {
 }
 
 async function fillStage(worker: Filler, job: PutBackJob): Promise<void> {
-  const top = claimPathInSnapshot(job.source);
+  const top = pvcPathInSnapshot(job.source);
   const finished = await runResticRestore(worker, job, [
     `${job.snapshot}:${top}`,
     "--no-lock",
@@ -111,7 +111,7 @@ async function moveIntoPlace(
   moved: string,
   replaces: boolean,
 ): Promise<PutBackResult> {
-  const top = claimPathInSnapshot(source);
+  const top = pvcPathInSnapshot(source);
   const paths = [join(top, STAGE, "new", moved), join(top, moved), join(top, STAGE, "old")];
   const [program = "", ...words] = mountedAs(directory, source);
   words.push("sh", "-c", MOVE, "sh", ...paths, String(replaces));

@@ -8,7 +8,7 @@ import type { Finished } from "../../base/process";
 import type { AgentRequest, RestoreLosses } from "../clients/agent";
 import { RESTIC_EXIT } from "../clients/restic";
 import { getPersistentVolume, getPvc, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
-import { RESTORING_CLAIM } from "../contract/pvcBackups";
+import { RESTORING_PVC } from "../contract/pvcBackups";
 import { fromJson } from "../../contract/json";
 import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } from "./filling";
 import type { FillJob, Filler } from "./filling";
@@ -27,7 +27,7 @@ export async function restoreSnapshot(
   request: RestoreRequest,
 ): Promise<RestoreLosses> {
   const claim = await getPvc(worker.objects, request.into);
-  const title = claim?.metadata.annotations[RESTORING_CLAIM];
+  const title = claim?.metadata.annotations[RESTORING_PVC];
   const volume = claim && (await getPersistentVolume(worker.objects, claim.spec.volumeName));
   if (title === undefined || volume === undefined) {
     throw new ProviderError("foreign", `no restore has made the PVC ${pvcTitle(request.into)}`);

@@ -3,8 +3,8 @@ import type { Writable } from "node:stream";
 import type { AgentRequest } from "../clients/agent";
 import { resticSnapshot } from "../clients/receipts";
 import { pvcTitle } from "../../clients/kube/volumes";
-import { backUpWorkerClaims } from "./backup";
-import { putBackIntoClaim } from "./putBack";
+import { backUpWorkerPvcs } from "./backup";
+import { putBackIntoPvc } from "./putBack";
 import { restoreSnapshot } from "./restore";
 import { checkNow, runWhatIsDue } from "./tick";
 import type { Worker } from "./worker";
@@ -29,7 +29,7 @@ async function perform(worker: Worker, request: AgentRequest): Promise<unknown> 
       return resticSnapshot.array().parse(JSON.parse(listed));
     }
     case "backup":
-      return backUpWorkerClaims(worker, request.run, ({ claim }) =>
+      return backUpWorkerPvcs(worker, request.run, ({ claim }) =>
         request.claims.includes(pvcTitle(claim.metadata)),
       );
     case "check":
@@ -37,6 +37,6 @@ async function perform(worker: Worker, request: AgentRequest): Promise<unknown> 
     case "restore":
       return restoreSnapshot(worker, request);
     case "putBack":
-      return putBackIntoClaim(worker, request);
+      return putBackIntoPvc(worker, request);
   }
 }

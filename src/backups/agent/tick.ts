@@ -8,8 +8,8 @@ import type { InstalledBackups } from "../clients/installation";
 import { listReadyNodes } from "../clients/placement";
 import { listBackupAttempts } from "../clients/receipts";
 import { lastScheduledRun, nextScheduledRun } from "../clients/schedule";
-import type { ClaimToBackUp } from "./attempt";
-import { backUpWorkerClaims } from "./backup";
+import type { PvcToBackUp } from "./attempt";
+import { backUpWorkerPvcs } from "./backup";
 import { runDailyCheck } from "./check/check";
 import { ifWorkerLockIsFree, withWorkerLock } from "./lock";
 import { removeLeftViews } from "./places";
@@ -40,7 +40,7 @@ async function backUpWhatIsDue(worker: Worker): Promise<void> {
   writeFileSync(stamp, String(now));
   // All workers find the same time, so they agree on the run without talking.
   const time = new Date(lastScheduledRun(settings.pvcSchedule, now) ?? now).toISOString();
-  const outcomes = await backUpWorkerClaims(
+  const outcomes = await backUpWorkerPvcs(
     worker,
     { key: time, time },
     (one) => isBackupDue(one, settings, now),
@@ -56,7 +56,7 @@ const hasRunSince = (schedule: string, since: number, now: number): boolean =>
 
 /** An incomplete backup is not due before its time: what a repeat can cure was repeated at once. */
 export function isBackupDue(
-  { claim, volume, listed }: ClaimToBackUp,
+  { claim, volume, listed }: PvcToBackUp,
   { pvcSchedule, created }: Pick<InstalledBackups, "pvcSchedule" | "created">,
   now: number,
 ): boolean {

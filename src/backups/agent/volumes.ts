@@ -4,7 +4,7 @@ import { ProviderError } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
 import { buildHolderSpec } from "../clients/holder";
 import { podApiPath, podsApiPath } from "../../clients/kube/podPaths";
-import { getPvc, localVolumePath, mountedClaims } from "../../clients/kube/volumes";
+import { getPvc, localVolumePath, mountedPvcs } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { HOLDER_LABEL } from "../contract/backups";
 import { ifWorkerLockIsFree } from "./lock";
@@ -90,7 +90,7 @@ export async function deleteLeftHolders(worker: Worker): Promise<void> {
   const { objects, node } = worker;
   const labelSelector = `${HOLDER_LABEL}=${node}`;
   for (const pod of await objects.list("/api/v1/pods", { labelSelector })) {
-    const [name = ""] = mountedClaims(pod);
+    const [name = ""] = mountedPvcs(pod);
     const claim = await getPvc(objects, { ...pod.metadata, name });
     await ifWorkerLockIsFree(worker, claim?.spec.volumeName ?? name, () =>
       objects.delete(podApiPath(pod), pod.metadata.uid),

@@ -28,7 +28,7 @@ export const agentRequest = z.discriminatedUnion("task", [
    * last lines of a command: a worker has a warm cache, and a runner of CI has none.
    */
   z.object({ task: z.literal("list") }),
-  /** Backs up the namespaces of these PVCs (NAMESPACE/NAME). Answers with `ClaimOutcome[]`. */
+  /** Backs up the namespaces of these PVCs (NAMESPACE/NAME). Answers with `PvcOutcome[]`. */
   z.object({ task: z.literal("backup"), claims: z.array(z.string()), run: backupRun }),
   /** Runs the daily check, records its result, and answers with it. */
   z.object({ task: z.literal("check") }),
@@ -45,7 +45,7 @@ export const agentRequest = z.discriminatedUnion("task", [
 ]);
 export type AgentRequest = z.infer<typeof agentRequest>;
 
-export const claimOutcome = z.object({
+export const pvcOutcome = z.object({
   claim: z.string(),
   result: z.enum(["complete", "incomplete", "failed"]),
   fault: z.enum(BACKUP_FAULTS).optional().catch("error"),
@@ -53,7 +53,7 @@ export const claimOutcome = z.object({
   /** For how long the pods were paused. Absent if they were not. */
   pauseMs: z.number().optional(),
 });
-export type ClaimOutcome = z.infer<typeof claimOutcome>;
+export type PvcOutcome = z.infer<typeof pvcOutcome>;
 
 export const restoreLosses = z.object({
   /** The number of files and directories that the bucket cannot supply. */

@@ -1,5 +1,5 @@
 /**
- * Tells which snapshots have the data of a claim. Pure.
+ * Tells which snapshots have the data of a PVC. Pure.
  *
  * Take a disk that dies on Tuesday. The app gets an empty volume, and that is backed up too:
  *
@@ -15,74 +15,74 @@
  * A rehearsal of `recover` leaves the same facts, but there the earlier volume is the right one. So
  * each volume gets its backups, and only the user chooses between two that were in use together.
  */
-import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../contract/pvcBackups";
+import { PVC_ACCEPTED, PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../contract/pvcBackups";
 import { plural } from "../../contract/plural";
 import { isProvisionedName } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { isSnapshotIncomplete } from "./receipts";
-import type { ClaimSnapshot } from "./receipts";
+import type { PvcSnapshot } from "./receipts";
 
 /** Each list begins with the oldest. */
-export interface ClaimHistory {
-  all: ClaimSnapshot[];
+export interface PvcHistory {
+  all: PvcSnapshot[];
   /** Those with the data of the present volume. */
-  own: ClaimSnapshot[];
+  own: PvcSnapshot[];
   /** Those of an earlier volume, unless the user has restored or accepted the present one. */
-  unrestored: ClaimSnapshot[];
-  /** Those that another cluster has made of another volume, while the claim had this one. */
-  foreign: ClaimSnapshot[];
+  unrestored: PvcSnapshot[];
+  /** Those that another cluster has made of another volume, while the PVC had this one. */
+  foreign: PvcSnapshot[];
 }
 
-/** When the volume became that of its claim, in milliseconds since the epoch. */
+/** When the volume became that of its PVC, in milliseconds since the epoch. */
 export const volumeDataSince = ({ metadata }: PersistentVolume): number =>
-  Date.parse(metadata.annotations[CLAIM_DATA_SINCE] ?? metadata.creationTimestamp);
+  Date.parse(metadata.annotations[PVC_DATA_SINCE] ?? metadata.creationTimestamp);
 
-/** When the volume became that of its claim, or when the user has last accepted it. */
+/** When the volume became that of its PVC, or when the user has last accepted it. */
 export const volumeChosenAt = (volume: PersistentVolume): number =>
   Math.max(
     volumeDataSince(volume),
-    Date.parse(volume.metadata.annotations[CLAIM_ACCEPTED] ?? "") || 0,
+    Date.parse(volume.metadata.annotations[PVC_ACCEPTED] ?? "") || 0,
   );
 
 /** Kubernetes states its times in whole seconds. */
-export const isSnapshotAfter = ({ time }: ClaimSnapshot, moment: number): boolean =>
+export const isSnapshotAfter = ({ time }: PvcSnapshot, moment: number): boolean =>
   Date.parse(time) >= moment + 1000;
 
-/** When the claim of a snapshot was made, or its volume last accepted. NaN if not recorded. */
-export const snapshotClaimSince = ({ receipt }: ClaimSnapshot): number =>
+/** When the PVC of a snapshot was made, or its volume last accepted. NaN if not recorded. */
+export const snapshotPvcSince = ({ receipt }: PvcSnapshot): number =>
   Math.max(Date.parse(receipt?.since ?? ""), Date.parse(receipt?.chosen ?? "") || 0);
 
-/** Whether the claim had a later volume when the snapshot was made. One cluster cannot do that. */
-const isOfReplacedVolume = (snapshot: ClaimSnapshot, other: ClaimSnapshot): boolean =>
+/** Whether the PVC had a later volume when the snapshot was made. One cluster cannot do that. */
+const isOfReplacedVolume = (snapshot: PvcSnapshot, other: PvcSnapshot): boolean =>
   other.receipt?.volume !== snapshot.receipt?.volume &&
-  snapshotClaimSince(other) > snapshotClaimSince(snapshot) &&
-  isSnapshotAfter(snapshot, snapshotClaimSince(other));
+  snapshotPvcSince(other) > snapshotPvcSince(snapshot) &&
+  isSnapshotAfter(snapshot, snapshotPvcSince(other));
 
-/** Whether two clusters had the claim then. `all`: its snapshots. */
+/** Whether two clusters had the PVC then. `all`: its snapshots. */
 export const isSnapshotOfTwoWriters = (
-  snapshot: ClaimSnapshot,
-  all: readonly ClaimSnapshot[],
+  snapshot: PvcSnapshot,
+  all: readonly PvcSnapshot[],
 ): boolean =>
   all.some((other) => isOfReplacedVolume(snapshot, other) || isOfReplacedVolume(other, snapshot));
 
-/** `volume`: undefined for a claim that has none yet. */
-export function divideClaimHistory(
-  snapshots: readonly ClaimSnapshot[],
+/** `volume`: undefined for a PVC that has none yet. */
+export function dividePvcHistory(
+  snapshots: readonly PvcSnapshot[],
   volume: PersistentVolume | undefined,
-): ClaimHistory {
+): PvcHistory {
   const all = snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
   if (volume === undefined) return { all, own: [], unrestored: all, foreign: [] };
   const { name, annotations } = volume.metadata;
   const since = volumeDataSince(volume);
-  const isAccepted = CLAIM_DATA_SINCE in annotations;
+  const isAccepted = PVC_DATA_SINCE in annotations;
   const foreign = all.filter(
     (one) =>
       (one.receipt?.volume ?? name) !== name &&
       one.id !== annotations[RESTORED_SNAPSHOT] &&
       isSnapshotAfter(one, since) &&
-      (isAccepted || snapshotClaimSince(one) > since),
+      (isAccepted || snapshotPvcSince(one) > since),
   );
-  const isOwn = ({ id, time, receipt }: ClaimSnapshot): boolean => {
+  const isOwn = ({ id, time, receipt }: PvcSnapshot): boolean => {
     if (id === annotations[RESTORED_SNAPSHOT]) return true;
     if (receipt?.volume !== undefined && receipt.volume !== name) return false;
     // A provisioned volume has a UID in its name. Another cluster can have had any other name too.
@@ -96,10 +96,10 @@ export function divideClaimHistory(
 }
 
 /** The snapshot to restore, or why only the user can choose one. */
-export function chooseClaimSnapshot(
-  { all, own, unrestored }: ClaimHistory,
+export function choosePvcSnapshot(
+  { all, own, unrestored }: PvcHistory,
   isDataGone: boolean,
-): { snapshot: ClaimSnapshot } | { doubt: string } {
+): { snapshot: PvcSnapshot } | { doubt: string } {
   if (isDataGone && own.length > 0 && unrestored.length > 0) {
     return { doubt: "its lost volume had replaced another one, and both have backups" };
   }
@@ -131,8 +131,8 @@ export function chooseClaimSnapshot(
 
 /** The last good backup before the first loss that nobody has restored. */
 export function findUnrestoredSnapshot(
-  unrestored: readonly ClaimSnapshot[],
-): ClaimSnapshot | undefined {
+  unrestored: readonly PvcSnapshot[],
+): PvcSnapshot | undefined {
   const last = unrestored.findLast((one) => !isSnapshotIncomplete(one)) ?? unrestored.at(-1);
   const volume = last?.receipt?.volume;
   if (volume === undefined || !followsUnrestoredVolume(volume, unrestored)) return last;
@@ -141,7 +141,7 @@ export function findUnrestoredSnapshot(
 }
 
 /** Finds an earlier loss that this cluster has no record of, as when it was created twice. */
-function followsUnrestoredVolume(volume: string, all: readonly ClaimSnapshot[]): boolean {
+function followsUnrestoredVolume(volume: string, all: readonly PvcSnapshot[]): boolean {
   const ofVolume = all.filter(({ receipt }) => receipt?.volume === volume);
   if (ofVolume.some(({ receipt }) => receipt?.accepted)) return false;
   const [oldest] = all;
@@ -160,7 +160,7 @@ export const formatSnapshotTime = (time: string): string =>
   `${new Date(time).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 
 /** `5f1c2b0a  2027-01-31 02:15 UTC  3 files, 8,388,608 bytes  complete` */
-function describeClaimSnapshot(snapshot: ClaimSnapshot): string {
+function describeClaimSnapshot(snapshot: PvcSnapshot): string {
   const { id, time, content, receipt } = snapshot;
   const size =
     content && `${plural(content.files, "file")}, ${content.bytes.toLocaleString("en")} bytes`;
@@ -171,15 +171,15 @@ function describeClaimSnapshot(snapshot: ClaimSnapshot): string {
 const NEIGHBOURS = 2;
 
 /** One line for each snapshot. With `chosen`, only that one, marked, and its neighbours. */
-export function describeClaimHistory(history: ClaimHistory, chosen?: ClaimSnapshot): string[] {
+export function describePvcHistory(history: PvcHistory, chosen?: PvcSnapshot): string[] {
   const { all, own, foreign } = history;
   const others = all.filter((one) => !own.includes(one));
   const volumes = [...new Set(others.flatMap(({ receipt }) => receipt?.volume ?? []))];
-  const volumeNote = ({ receipt }: ClaimSnapshot): string =>
+  const volumeNote = ({ receipt }: PvcSnapshot): string =>
     volumes.length > 1 && receipt?.volume !== undefined
       ? ` (other volume ${volumes.indexOf(receipt.volume) + 1})`
       : " (other volume)";
-  const writerNote = (one: ClaimSnapshot): string =>
+  const writerNote = (one: PvcSnapshot): string =>
     foreign.includes(one) || isSnapshotOfTwoWriters(one, all) ? " (second writer)" : "";
   return all
     .filter((_, index) => !chosen || Math.abs(index - all.indexOf(chosen)) <= NEIGHBOURS)

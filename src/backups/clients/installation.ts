@@ -9,7 +9,7 @@ import {
 } from "../contract/backups";
 import type { BackupSettings } from "../contract/backups";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { isEphemeralClaim } from "../../clients/kube/volumes";
+import { isScratchPvc } from "../../clients/kube/volumes";
 import type { KubePvc } from "../../clients/kube/volumes";
 
 const NAMESPACE_API = `/api/v1/namespaces/${BACKUP_NAMESPACE}`;
@@ -50,6 +50,6 @@ export function needsNoBackup(
   return (
     /^(false|f|0)$/i.test(annotations[BACKUP_ANNOTATION] ?? "") ||
     excludedNamespaces.includes(namespace) ||
-    isEphemeralClaim(claim)
+    isScratchPvc(claim)
   );
 }

@@ -8,25 +8,25 @@
 import { z } from "zod";
 import { DAY_MS } from "../../base/wait";
 import type { BackupSettings } from "../contract/backups";
-import { CLAIM_ACCEPTED, RESTORING_CLAIM } from "../contract/pvcBackups";
+import { PVC_ACCEPTED, RESTORING_PVC } from "../contract/pvcBackups";
 import { isVolumeReleased, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
 import {
-  divideClaimHistory,
+  dividePvcHistory,
   findUnrestoredSnapshot,
   formatSnapshotTime,
   isBackupFromFuture,
   isSnapshotAfter,
-  snapshotClaimSince,
+  snapshotPvcSince,
   volumeChosenAt,
   volumeDataSince,
 } from "./history";
-import type { ClaimHistory } from "./history";
+import type { PvcHistory } from "./history";
 import { needsNoBackup } from "./installation";
 import type { InstalledBackups } from "./installation";
 import { BACKUP_FAULTS, isSnapshotIncomplete } from "./receipts";
 import type { BackupAttempt, StoredSnapshot } from "./receipts";
-import { followClaimRenames } from "./renames";
+import { followPvcRenames } from "./renames";
 import { nextScheduledRun } from "./schedule";
 
 /** How long a backup or a check may take after its time. */
@@ -68,16 +68,16 @@ export const judgedFault = z.discriminatedUnion("kind", [
 ]);
 export type JudgedFault = z.infer<typeof judgedFault>;
 
-export interface ClaimBackup {
+export interface PvcBackup {
   /** `excluded`: by an annotation or by the site, or it is ephemeral. */
   state: "scheduled" | "overdue" | "excluded";
   /** The time of the newest complete backup of its present volume. */
   newest?: string;
 }
 
-export interface ClaimBackups {
+export interface PvcBackups {
   /** By NAMESPACE/NAME of each PVC that has a volume. */
-  claims: Record<string, ClaimBackup>;
+  claims: Record<string, PvcBackup>;
   /** Absent if the bucket was not read. */
   faults?: JudgedFault[];
 }
@@ -97,21 +97,21 @@ interface BoundClaim {
   volume: PersistentVolume;
   /** Without those from the future. */
   attempts: BackupAttempt[];
-  history: ClaimHistory;
+  history: PvcHistory;
   newest: string | undefined;
 }
 
-export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups {
+export function judgePvcBackups(facts: BackupFacts, now: number): PvcBackups {
   const { settings, claims, volumes, snapshots } = facts;
-  const stored = followClaimRenames(snapshots ?? [], volumes);
+  const stored = followPvcRenames(snapshots ?? [], volumes);
   const byName = new Map(volumes.map((one) => [one.metadata.name, one]));
-  const rows: ClaimBackups["claims"] = {};
+  const rows: PvcBackups["claims"] = {};
   const faults: JudgedFault[] = [];
   for (const pvc of claims) {
     const title = pvcTitle(pvc.metadata);
     const attempts = stored.get(title)?.attempts ?? [];
     const volume = byName.get(pvc.spec.volumeName);
-    const isExcluded = needsNoBackup(pvc, settings) || RESTORING_CLAIM in pvc.metadata.annotations;
+    const isExcluded = needsNoBackup(pvc, settings) || RESTORING_PVC in pvc.metadata.annotations;
     const isJudged = !isExcluded && pvc.metadata.deletionTimestamp === undefined;
     if (volume === undefined) {
       const awaitsData = isJudged && title !== settings.giteaClaim;
@@ -133,7 +133,7 @@ export function judgeClaimBackups(facts: BackupFacts, now: number): ClaimBackups
 
 /** Whether the user has since said that the PVC goes on without the data of this backup. */
 const isGivenUp = ({ time }: { time: string }, { metadata }: KubePvc): boolean =>
-  Date.parse(time) < Date.parse(metadata.annotations[CLAIM_ACCEPTED] ?? "");
+  Date.parse(time) < Date.parse(metadata.annotations[PVC_ACCEPTED] ?? "");
 
 function joinClaim(
   pvc: KubePvc,
@@ -143,7 +143,7 @@ function joinClaim(
 ): BoundClaim {
   const isPast = (one: { time: string }): boolean => !isBackupFromFuture(one.time, now);
   const snapshots = all.flatMap(({ snapshot }) => snapshot ?? []);
-  const history = divideClaimHistory(snapshots, volume);
+  const history = dividePvcHistory(snapshots, volume);
   const newest = history.own.findLast((one) => isPast(one) && !isSnapshotIncomplete(one))?.time;
   const attempts = all.filter(isPast);
   return { title: pvcTitle(pvc.metadata), pvc, volume, attempts, history, newest };
@@ -173,11 +173,11 @@ function isOverdue({ volume, newest }: BoundClaim, settings: InstalledBackups, n
 function findSecondWriter(bound: BoundClaim): JudgedFault | undefined {
   const { title, pvc, volume, attempts, history, newest } = bound;
   // A cluster that was restored from its backup has forgotten the choices since then.
-  const ofReceipts = history.own.map((one) => snapshotClaimSince(one) || 0);
+  const ofReceipts = history.own.map((one) => snapshotPvcSince(one) || 0);
   const chosenAt = Math.max(volumeChosenAt(volume), ...ofReceipts);
   // A failed attempt has no snapshot, but also shows that the other cluster runs.
   const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "", storedAs: pvc.metadata });
-  const { foreign } = divideClaimHistory(tries, volume);
+  const { foreign } = dividePvcHistory(tries, volume);
   const undeclined = foreign.filter((one) => isSnapshotAfter(one, chosenAt));
   const last = undeclined.at(-1);
   const saved = undeclined.filter(({ id }) => id !== "");

@@ -7,16 +7,16 @@ import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import {
   allowsNode,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   localVolumePath,
-  mountedClaims,
+  mountedPvcs,
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
 import { listOwedData } from "../../pvcs/clients/owed/records";
 import { needsNoBackup } from "./installation";
 
-export interface PlacedClaim {
+export interface PlacedPvc {
   claim: KubePvc;
   volume: PersistentVolume;
   /** Undefined if no ready worker is known to have the volume. */
@@ -59,12 +59,12 @@ export async function listReadyNodes(objects: ObjectApi): Promise<KubeObject[]> 
 const ON_A_NODE = "spec.nodeName!=,status.phase!=Succeeded,status.phase!=Failed";
 
 /** All PVCs that have their data, and need backups. */
-export async function placeClaims(
+export async function placePvcs(
   objects: ObjectApi,
   settings: BackupSettings,
-): Promise<PlacedClaim[]> {
+): Promise<PlacedPvc[]> {
   const [claims, volumes, nodes, pods, owed] = await Promise.all([
-    listVolumeClaims(objects),
+    listPvcs(objects),
     listPersistentVolumes(objects),
     listReadyNodes(objects),
     objects.list("/api/v1/pods", { ...ONE_PAGE, fieldSelector: ON_A_NODE }),
@@ -72,7 +72,7 @@ export async function placeClaims(
   ]);
   const usedBy = new Map<string, KubeObject[]>();
   for (const pod of pods) {
-    for (const name of mountedClaims(pod)) {
+    for (const name of mountedPvcs(pod)) {
       getOrCreate(usedBy, pvcTitle({ ...pod.metadata, name }), () => []).push(pod);
     }
   }

@@ -48,9 +48,9 @@ const receipt = z.object({
   result: z.enum(["complete", "incomplete", "failed"]).catch("incomplete"),
   /** The name of the PersistentVolume. K8up's receipts can lack it, like all further fields. */
   volume: z.string().optional(),
-  /** When the claim was made. It cannot have had another volume since. */
+  /** When the PVC was made. It cannot have had another volume since. */
   since: z.string().optional(),
-  /** When the user had last run `pvc accept` for the claim. */
+  /** When the user had last run `pvc accept` for the PVC. */
   chosen: z.string().optional(),
   /** Whether the user had restored, reattached or accepted this volume. */
   accepted: z.stringbool().optional(),
@@ -107,23 +107,23 @@ export type StoredSnapshot = z.infer<typeof stored>;
 
 export const resticSnapshotList = z.array(stored);
 
-/** Where a snapshot has the files of a claim. */
-export const claimPathInSnapshot = (claim: string): string => `/data/${claim}`;
+/** Where a snapshot has the files of a PVC. */
+export const pvcPathInSnapshot = (claim: string): string => `/data/${claim}`;
 export const receiptPath = (claim: string): string => `/receipt:${claim}`;
 const K8UP_RECEIPT = "/receipt?";
 
-export interface ClaimSnapshot extends Omit<ListedSnapshot, "hostname" | "paths" | "tags"> {
+export interface PvcSnapshot extends Omit<ListedSnapshot, "hostname" | "paths" | "tags"> {
   /** The PVC whose name restic has for it, as host and path. A rename does not change that. */
   storedAs: PvcName;
   /** Only a backup of K8up can lack it. */
   receipt?: BackupReceipt | undefined;
 }
 
-/** One try to back up a claim. */
+/** One try to back up a PVC. */
 export interface BackupAttempt {
   time: string;
   /** Absent if it has failed. */
-  snapshot?: ClaimSnapshot | undefined;
+  snapshot?: PvcSnapshot | undefined;
   /** Absent while it runs, and if it was killed. */
   receipt?: BackupReceipt | undefined;
   /** The snapshots that make it up, with its receipt. */
@@ -132,8 +132,8 @@ export interface BackupAttempt {
   drafts: string[];
 }
 
-/** The snapshots and the receipts of each claim, by NAMESPACE/NAME. Leaves out all others. */
-export function groupByClaim(all: readonly StoredSnapshot[]): Map<string, StoredSnapshot[]> {
+/** The snapshots and the receipts of each PVC, by NAMESPACE/NAME. Leaves out all others. */
+export function groupByPvc(all: readonly StoredSnapshot[]): Map<string, StoredSnapshot[]> {
   const groups = new Map<string, StoredSnapshot[]>();
   for (const one of all) {
     const name = /^\/(?:data\/|receipt:|receipt\?claim=)([\w.-]+)(?:$|&)/.exec(one.paths[0] ?? "");
@@ -142,12 +142,12 @@ export function groupByClaim(all: readonly StoredSnapshot[]): Map<string, Stored
   return groups;
 }
 
-/** The oldest first. `listed`: snapshots of the claim's namespace. */
+/** The oldest first. `listed`: snapshots of the PVC's namespace. */
 export function listBackupAttempts(
   listed: readonly ListedSnapshot[],
   claim: string,
 ): BackupAttempt[] {
-  const paths = [claimPathInSnapshot(claim), receiptPath(claim)];
+  const paths = [pvcPathInSnapshot(claim), receiptPath(claim)];
   const tagged = new Map<string, ListedSnapshot[]>();
   const ofK8up = new Map<number, ListedSnapshot[]>();
   for (const one of listed) {
@@ -178,11 +178,11 @@ const isData = ({ paths }: ListedSnapshot): boolean => paths[0]?.startsWith("/da
 const toClaimSnapshot = (
   { id, time, content, hostname, paths: [path = ""] }: ListedSnapshot,
   found: BackupReceipt | undefined,
-): ClaimSnapshot => ({
+): PvcSnapshot => ({
   id,
   time,
   content,
-  storedAs: { namespace: hostname, name: path.slice(claimPathInSnapshot("").length) },
+  storedAs: { namespace: hostname, name: path.slice(pvcPathInSnapshot("").length) },
   receipt: found,
 });
 
@@ -242,5 +242,5 @@ function parseK8upReceipt({ paths: [path = ""] }: ListedSnapshot): BackupReceipt
   return receipt.parse(Object.fromEntries(new URLSearchParams(path.slice(K8UP_RECEIPT.length))));
 }
 
-export const isSnapshotIncomplete = ({ receipt }: ClaimSnapshot): boolean =>
+export const isSnapshotIncomplete = ({ receipt }: PvcSnapshot): boolean =>
   receipt !== undefined && receipt.result !== "complete";

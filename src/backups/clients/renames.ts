@@ -14,18 +14,18 @@ import { getOrCreate } from "../../contract/collections";
 import { isProvisionedName, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { volumeDataSince } from "./history";
-import { groupByClaim, listBackupAttempts } from "./receipts";
-import type { BackupAttempt, ClaimSnapshot, StoredSnapshot } from "./receipts";
+import { groupByPvc, listBackupAttempts } from "./receipts";
+import type { BackupAttempt, PvcSnapshot, StoredSnapshot } from "./receipts";
 
-export interface BackedUpClaim {
+export interface BackedUpPvc {
   name: PvcName;
   /** The oldest first, with those under its former names. */
-  snapshots: ClaimSnapshot[];
+  snapshots: PvcSnapshot[];
   /** The PVC that has all these backups now. Absent if the name has been in use since. */
   renamedTo?: PvcName | undefined;
 }
 
-export interface AttemptedClaim extends BackedUpClaim {
+export interface AttemptedPvc extends BackedUpPvc {
   /** Also those that have no snapshot. */
   attempts: BackupAttempt[];
 }
@@ -43,12 +43,12 @@ const timeOf = ({ time }: BackupAttempt): number => Date.parse(time);
 const readReceipt = (one: BackupAttempt) => one.receipt ?? one.snapshot?.receipt;
 
 /** By NAMESPACE/NAME, in that order. `volumes`: those of the cluster, if it is at hand. */
-export function followClaimRenames(
+export function followPvcRenames(
   all: readonly StoredSnapshot[],
   volumes: readonly PersistentVolume[] = [],
-): Map<string, AttemptedClaim> {
+): Map<string, AttemptedPvc> {
   const stored = new Map<string, BackupAttempt[]>();
-  for (const [title, listed] of groupByClaim(all)) {
+  for (const [title, listed] of groupByPvc(all)) {
     stored.set(title, listBackupAttempts(listed, toPvcName(title).name));
   }
   const renames = findRenames(stored, volumes);
@@ -60,7 +60,7 @@ export function followClaimRenames(
     const attempts = new Set([...inherited, ...(stored.get(title) ?? [])]);
     return [...attempts].sort((a, b) => timeOf(a) - timeOf(b));
   };
-  const claims = new Map<string, AttemptedClaim>();
+  const claims = new Map<string, AttemptedPvc>();
   for (const title of [...new Set([...stored.keys(), ...renames.keys()])].sort()) {
     const attempts = collect(title, []);
     const snapshots = attempts.flatMap(({ snapshot }) => snapshot ?? []);
@@ -71,11 +71,11 @@ export function followClaimRenames(
 }
 
 /** The PVCs that have a backup. It leaves out those of which the bucket has only receipts. */
-export const listBackedUpClaims = (
+export const listBackedUpPvcs = (
   all: readonly StoredSnapshot[],
   volumes: readonly PersistentVolume[] = [],
-): BackedUpClaim[] =>
-  [...followClaimRenames(all, volumes).values()].filter(({ snapshots }) => snapshots.length > 0);
+): BackedUpPvc[] =>
+  [...followPvcRenames(all, volumes).values()].filter(({ snapshots }) => snapshots.length > 0);
 
 function toPvcName(title: string): PvcName {
   const [namespace = "", name = ""] = title.split("/");
@@ -129,7 +129,7 @@ function takeUntilRename(former: readonly BackupAttempt[], rename: Rename): Back
 }
 
 function markFormerNames(
-  claims: ReadonlyMap<string, AttemptedClaim>,
+  claims: ReadonlyMap<string, AttemptedPvc>,
   renames: ReadonlyMap<string, readonly Rename[]>,
 ): void {
   for (const [title, ofTitle] of renames) {

@@ -17,8 +17,8 @@ import type { BackupRetention } from "../contract/backups";
 import { getOrCreate } from "../../contract/collections";
 import { isBackupFromFuture } from "./history";
 import { isSnapshotIncomplete, readSnapshotTags } from "./receipts";
-import type { BackupAttempt, ClaimSnapshot, StoredSnapshot } from "./receipts";
-import { followClaimRenames } from "./renames";
+import type { BackupAttempt, PvcSnapshot, StoredSnapshot } from "./receipts";
+import { followPvcRenames } from "./renames";
 import { listBackupRuns } from "./runs";
 import type { BackupRun } from "./runs";
 
@@ -70,14 +70,14 @@ export function chooseClusterSnapshotsToForget(
 }
 
 /** The IDs to forget in the PVCs' repository. `volumes`: the names of those that get backups. */
-export function chooseClaimSnapshotsToForget(
+export function choosePvcSnapshotsToForget(
   snapshots: readonly StoredSnapshot[],
   volumes: ReadonlySet<string>,
   retention: BackupRetention,
   now: number,
 ): string[] {
   // The backups under a former name count with those of the present one.
-  const claims = [...followClaimRenames(snapshots).values()].filter((one) => !one.renamedTo);
+  const claims = [...followPvcRenames(snapshots).values()].filter((one) => !one.renamedTo);
   const all = claims.flatMap(({ attempts }) => attempts);
   const isPast = ({ time }: Dated): boolean => !isBackupFromFuture(time, now);
   const untouched = all.filter(
@@ -111,7 +111,7 @@ export function chooseClaimSnapshotsToForget(
 /** The complete runs of a namespace by their periods, and each run of which a backup stays. */
 function keepRuns(
   runs: readonly BackupRun[],
-  wanted: ReadonlySet<ClaimSnapshot>,
+  wanted: ReadonlySet<PvcSnapshot>,
   retention: BackupRetention,
 ): BackupRun[] {
   const complete = runs.filter(({ isComplete }) => isComplete);

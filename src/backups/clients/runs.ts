@@ -16,8 +16,8 @@ import { plural } from "../../contract/plural";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { formatSnapshotTime, isSnapshotOfTwoWriters } from "./history";
 import { isSnapshotIncomplete } from "./receipts";
-import type { ClaimSnapshot } from "./receipts";
-import type { BackedUpClaim } from "./renames";
+import type { PvcSnapshot } from "./receipts";
+import type { BackedUpPvc } from "./renames";
 
 /** Backups without a run that are further apart belong to two. */
 const MAX_GAP_MS = DAY_MS / 4;
@@ -31,7 +31,7 @@ export interface BackupRun {
   /** RFC 3339. */
   time: string;
   /** By the name that the PVC has now, without its namespace, in that order. Never empty. */
-  backups: Map<string, ClaimSnapshot>;
+  backups: Map<string, PvcSnapshot>;
   /** Each PVC that the namespace had then has a complete backup in it. */
   isComplete: boolean;
   /** All its backups are of one pause. */
@@ -45,19 +45,19 @@ export interface BackupRun {
 }
 
 /** When the PVC had the files of this backup, in milliseconds since the epoch. */
-export const snapshotMoment = ({ time, receipt }: ClaimSnapshot): number =>
+export const snapshotMoment = ({ time, receipt }: PvcSnapshot): number =>
   Date.parse(receipt?.moment ?? "") || Date.parse(time);
 
-const isComplete = (snapshot: ClaimSnapshot): boolean => !isSnapshotIncomplete(snapshot);
+const isComplete = (snapshot: PvcSnapshot): boolean => !isSnapshotIncomplete(snapshot);
 
 /** The oldest first. `claims`: those of the whole bucket, as a PVC can change its namespace. */
-export function listBackupRuns(claims: readonly BackedUpClaim[], namespace: string): BackupRun[] {
+export function listBackupRuns(claims: readonly BackedUpPvc[], namespace: string): BackupRun[] {
   const own = claims.filter(
     ({ name, renamedTo }) => name.namespace === namespace && renamedTo?.namespace !== namespace,
   );
   const names = nameSnapshots(own);
-  const toRun = (snapshots: readonly ClaimSnapshot[]): BackupRun[] => {
-    const backups = snapshots.flatMap((one): [string, ClaimSnapshot][] => {
+  const toRun = (snapshots: readonly PvcSnapshot[]): BackupRun[] => {
+    const backups = snapshots.flatMap((one): [string, PvcSnapshot][] => {
       const name = names.get(one);
       return name === undefined ? [] : [[name, one]];
     });
@@ -80,8 +80,8 @@ export function listBackupRuns(claims: readonly BackedUpClaim[], namespace: stri
 }
 
 /** If a former name is in use again, the PVC that has inherited a backup gets it. */
-function nameSnapshots(own: readonly BackedUpClaim[]): Map<ClaimSnapshot, string> {
-  const names = new Map<ClaimSnapshot, string>();
+function nameSnapshots(own: readonly BackedUpPvc[]): Map<PvcSnapshot, string> {
+  const names = new Map<PvcSnapshot, string>();
   for (const { name, snapshots } of own) {
     for (const one of snapshots) {
       if (!names.has(one) || pvcTitle(one.storedAs) !== pvcTitle(name)) names.set(one, name.name);
@@ -92,9 +92,9 @@ function nameSnapshots(own: readonly BackedUpClaim[]): Map<ClaimSnapshot, string
 
 /** The backups of each run to which one of `wanted` belongs, also those of other PVCs. */
 function groupRecordedRuns(
-  claims: readonly BackedUpClaim[],
-  wanted: readonly ClaimSnapshot[],
-): ClaimSnapshot[][] {
+  claims: readonly BackedUpPvc[],
+  wanted: readonly PvcSnapshot[],
+): PvcSnapshot[][] {
   const ids = new Set(wanted.flatMap(({ receipt }) => receipt?.run ?? []));
   const all = new Set(claims.flatMap(({ snapshots }) => snapshots));
   const recorded = [...all].filter(({ receipt }) => ids.has(receipt?.run ?? ""));
@@ -109,8 +109,8 @@ function groupRecordedRuns(
 }
 
 /** The last attempt in which all PVCs of a worker are complete, or else the most complete one. */
-function chooseAttempt(ofWorker: readonly ClaimSnapshot[]): ClaimSnapshot[] {
-  const countComplete = (attempt: ClaimSnapshot[]): number => attempt.filter(isComplete).length;
+function chooseAttempt(ofWorker: readonly PvcSnapshot[]): PvcSnapshot[] {
+  const countComplete = (attempt: PvcSnapshot[]): number => attempt.filter(isComplete).length;
   const attempts = groupBy(ofWorker, ({ receipt }) => receipt?.attempt);
   attempts.sort((a, b) => countComplete(a) - countComplete(b) || a.length - b.length);
   return attempts.at(-1) ?? [];
@@ -118,10 +118,10 @@ function chooseAttempt(ofWorker: readonly ClaimSnapshot[]): ClaimSnapshot[] {
 
 /** The groups, and the backups in each, begin with the oldest. */
 function groupBy(
-  snapshots: readonly ClaimSnapshot[],
-  toKey: (snapshot: ClaimSnapshot) => string | undefined,
-): ClaimSnapshot[][] {
-  const groups = new Map<string | undefined, ClaimSnapshot[]>();
+  snapshots: readonly PvcSnapshot[],
+  toKey: (snapshot: PvcSnapshot) => string | undefined,
+): PvcSnapshot[][] {
+  const groups = new Map<string | undefined, PvcSnapshot[]>();
   for (const one of snapshots.toSorted((a, b) => snapshotMoment(a) - snapshotMoment(b))) {
     getOrCreate(groups, toKey(one), () => []).push(one);
   }
@@ -129,14 +129,14 @@ function groupBy(
 }
 
 /** Goes back in time, so that the last run has the last backup of each PVC. */
-function inferRuns(names: ReadonlyMap<ClaimSnapshot, string>): ClaimSnapshot[][] {
+function inferRuns(names: ReadonlyMap<PvcSnapshot, string>): PvcSnapshot[][] {
   const newestFirst = [...names.keys()]
     .filter(({ receipt }) => receipt?.run === undefined)
     .sort((a, b) => snapshotMoment(b) - snapshotMoment(a));
-  const runs: ClaimSnapshot[][] = [];
+  const runs: PvcSnapshot[][] = [];
   for (const one of newestFirst) {
     const run = runs.at(-1);
-    const fits = (other: ClaimSnapshot): boolean =>
+    const fits = (other: PvcSnapshot): boolean =>
       names.get(other) !== names.get(one) &&
       snapshotMoment(other) - snapshotMoment(one) <= MAX_GAP_MS;
     if (run?.every(fits)) run.push(one);
@@ -167,7 +167,7 @@ function buildRun(
 /** Whether a PVC that had backups at the time of the run has none in it. */
 function lacksClaim(
   { time, backups }: Pick<BackupRun, "time" | "backups">,
-  own: readonly BackedUpClaim[],
+  own: readonly BackedUpPvc[],
 ): boolean {
   const at = Date.parse(time);
   return own.some(

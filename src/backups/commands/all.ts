@@ -2,11 +2,11 @@
 import { within } from "../../base/wait";
 import { needsNoBackup } from "../clients/installation";
 import { listDiskReports, nameUnsavedPaths } from "../../clients/kube/diskReport";
-import { listVolumeClaims, pvcTitle } from "../../clients/kube/volumes";
+import { listPvcs, pvcTitle } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { shortList } from "../../contract/plural";
-import { backUpClaims } from "../provider/pvcs";
+import { backUpPvcs } from "../provider/pvcs";
 import type { Context } from "../../provider/lifecycle/resource";
 import { noClusterError, withStackCluster } from "../../commands/stack/cluster";
 import { EXIT, messageWithRemedy } from "../../commands/terminal/errors";
@@ -14,8 +14,8 @@ import type { ExitCode } from "../../commands/terminal/errors";
 import { wasInterrupted } from "../../commands/terminal/interrupt";
 import type { StackFlags } from "../../commands/terminal/target";
 import type { Terminal } from "../../commands/terminal/terminal";
-import { reportClaimBackups } from "./pvcs/backup";
-import { CLAIM_WORK_SECONDS, withClaimWork } from "../../pvcs/commands/work";
+import { reportPvcBackups } from "./pvcs/backup";
+import { PVC_WORK_SECONDS, withPvcWork } from "../../pvcs/commands/work";
 import { backUpClusterAndReport } from "./cluster/backup";
 
 const MAX_NAMES = 5;
@@ -40,12 +40,12 @@ export function backUpEverything(
         noteFailure,
       );
     const begun = hasBackups ? ofCluster() : undefined;
-    const ofClaims = withClaimWork(within(context, CLAIM_WORK_SECONDS), async (work) => {
-      const results = await backUpClaims(work, () => true);
+    const ofClaims = withPvcWork(within(context, PVC_WORK_SECONDS), async (work) => {
+      const results = await backUpPvcs(work, () => true);
       // Without a bucket, it reports why the cluster gets no backup either.
       const code = await (begun ?? (results === undefined ? ofCluster() : EXIT.done));
       if (results !== undefined) {
-        return reportClaimBackups(terminal, results).length > 0 ? EXIT.failed : code;
+        return reportPvcBackups(terminal, results).length > 0 ? EXIT.failed : code;
       }
       const leavesOut = await reportLeftOutClaims(terminal, context);
       return leavesOut && flags.all && code === EXIT.done ? EXIT.findings : code;
@@ -59,7 +59,7 @@ export function backUpEverything(
 
 /** For a site without a bucket. Returns whether it has a PVC that needs backups. */
 async function reportLeftOutClaims(terminal: Terminal, context: Context): Promise<boolean> {
-  const leftOut = (await listVolumeClaims(context.pool.cluster().objects(context)))
+  const leftOut = (await listPvcs(context.pool.cluster().objects(context)))
     .filter((claim) => !needsNoBackup(claim, { excludedNamespaces: [] }))
     .map(({ metadata }) => pvcTitle(metadata));
   if (leftOut.length === 0) return false;

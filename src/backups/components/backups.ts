@@ -12,7 +12,7 @@ import { ageRecipientsOf } from "../../gitops/decryption";
 import { withClusterFingerprint } from "../site/bucket";
 import { clusterBackupRecipients } from "../site/recipients";
 import { listStoppedMembers } from "../site/stoppedMembers";
-import { giteaClaimInSite } from "../../pvcs/site/giteaPvc";
+import { giteaPvcInSite } from "../../pvcs/site/giteaPvc";
 import type { BucketModel, SiteModel } from "../../site/model";
 import { siteTraits } from "../../site/traits";
 import type { Cluster } from "../../../components/cluster";
@@ -133,7 +133,7 @@ export function registerBackups(
       stoppedMembers: listStoppedMembers(model),
       watchedWorkers: listWatchedWorkers(model),
       members: listReachableMembers(model),
-      giteaClaim: giteaClaimInSite(model),
+      giteaClaim: giteaPvcInSite(model),
     },
     {
       ...options,

@@ -6,30 +6,30 @@ import { within } from "../../base/wait";
 import { readCheckResult, readClusterUpload } from "../clients/check";
 import type { BackupCheckResult, ClusterBackupUpload } from "../clients/check";
 import type { InstalledBackups } from "../clients/installation";
-import { judgeClaimBackups } from "../clients/judge";
-import type { ClaimBackups } from "../clients/judge";
+import { judgePvcBackups } from "../clients/judge";
+import type { PvcBackups } from "../clients/judge";
 import type { StoredSnapshot } from "../clients/receipts";
 import { adviseOnBucket } from "../clients/resticErrors";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { listPersistentVolumes, listVolumeClaims } from "../../clients/kube/volumes";
+import { listPersistentVolumes, listPvcs } from "../../clients/kube/volumes";
 import { listBucketSnapshots, openBackupAgents } from "./agent";
 import type { ReadContext } from "../../observation/connections";
 
 /** A bucket that cannot be read is added to `gaps`, and the result then has no faults. */
-export async function observeClaimBackups(
+export async function observePvcBackups(
   context: ReadContext,
   objects: ObjectApi,
   settings: InstalledBackups,
   gaps: UnreadPart[],
   now: number,
-): Promise<ClaimBackups> {
+): Promise<PvcBackups> {
   const [snapshots, claims, volumes] = await Promise.all([
     listSnapshots(context).catch((error: unknown) => void gaps.push(describeUnreadBucket(error))),
-    listVolumeClaims(objects),
+    listPvcs(objects),
     listPersistentVolumes(objects),
   ]);
-  return judgeClaimBackups({ settings, claims, volumes, snapshots }, now);
+  return judgePvcBackups({ settings, claims, volumes, snapshots }, now);
 }
 
 async function listSnapshots(context: ReadContext): Promise<StoredSnapshot[]> {

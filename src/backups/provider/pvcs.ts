@@ -2,10 +2,10 @@
 import { randomUUID } from "node:crypto";
 import { ProviderError } from "../../base/errors";
 import type { Limits } from "../../base/wait";
-import { claimOutcome } from "../clients/agent";
-import type { BackupRunRequest, ClaimOutcome } from "../clients/agent";
+import { pvcOutcome } from "../clients/agent";
+import type { BackupRunRequest, PvcOutcome } from "../clients/agent";
 import { readBackupSettings } from "../clients/installation";
-import { placeClaims } from "../clients/placement";
+import { placePvcs } from "../clients/placement";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { pvcTitle } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
@@ -24,15 +24,15 @@ interface BackupWork {
   call: Limits;
 }
 
-/** What one worker has done. Without an error, each of its claims has an outcome. */
+/** What one worker has done. Without an error, each of its PVCs has an outcome. */
 export interface WorkerBackups {
   claims: string[];
-  outcomes: ClaimOutcome[];
+  outcomes: PvcOutcome[];
   error?: ProviderError;
 }
 
 /** Backs up all PVCs of each namespace with a selected one. Undefined without a bucket. */
-export async function backUpClaims(
+export async function backUpPvcs(
   work: BackupWork,
   select: (claim: { metadata: PvcName }) => boolean,
 ): Promise<WorkerBackups[] | undefined> {
@@ -40,7 +40,7 @@ export async function backUpClaims(
   if (settings === undefined) return undefined;
   const byNode = new Map<string | undefined, string[]>();
   const [placed, owed] = await Promise.all([
-    placeClaims(work.objects, settings),
+    placePvcs(work.objects, settings),
     listOwedData(work.objects),
   ]);
   const selected = placed.map(({ claim }) => claim).filter(select);
@@ -92,7 +92,7 @@ async function backUpOn(
   }
   try {
     const request = { task: "backup", claims, run } as const;
-    const outcomes = await askBackupAgent(agents, request, claimOutcome.array(), node);
+    const outcomes = await askBackupAgent(agents, request, pvcOutcome.array(), node);
     const isDone = (claim: string): boolean => outcomes.some((one) => one.claim === claim);
     if (claims.every(isDone)) return { claims, outcomes };
     const what = `the PVC has left ${node}, or has got another volume meanwhile`;

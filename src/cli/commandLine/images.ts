@@ -19,8 +19,8 @@ export function addImageCommands(program: Command, { terminal, shared }: CliCont
       const { imagesLoadCommand } = await import("../../commands/images/command.js");
       let target = await shared();
       if (holder !== undefined) {
-        const { selectHeldCopy } = await import("../../temporaryClusters/commands/command.js");
-        target = await selectHeldCopy(target, holder);
+        const { selectHeldCluster } = await import("../../temporaryClusters/commands/command.js");
+        target = await selectHeldCluster(target, holder);
       }
       await imagesLoadCommand(terminal, files, target);
     });

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { shellWord } from "../../base/shell";
 import { ownCommand } from "../../contract/commands";
 import { CliError, EXIT } from "../../commands/terminal/errors";
-import { toClaimName } from "./pvcs";
+import { parsePvcArgument } from "./pvcs";
 
 /** Its output is a command line after `pulumi-microvm`. */
 type Counterpart = (operand: string) => string;
@@ -33,7 +33,7 @@ export function findMixUp(command: string, words: readonly string[]): CliError |
   const operand = words.find((word, index) => !word.startsWith("-") && !isValue(index));
   if (operand === undefined) return undefined;
   const hasIdentity = words.some((word) => /^--identity(=|$)/.test(word));
-  const hasClaimForm = toClaimName(operand) !== undefined;
+  const hasClaimForm = parsePvcArgument(operand) !== undefined;
   const isEncrypted = operand.endsWith(".age");
 
   const forClaim = FOR_CLAIM.get(command);

@@ -1,10 +1,10 @@
-/** The commands for backups of claims. */
+/** The commands for backups of PVCs. */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
-import type { ClaimFilesFlags } from "../../backups/commands/pvcs/browse";
-import type { ClaimRestoreFlags } from "../../backups/commands/pvcs/restore";
-import type { ClaimMoveFlags } from "../../pvcs/commands/move/command";
+import type { PvcFilesFlags } from "../../backups/commands/pvcs/browse";
+import type { PvcRestoreFlags } from "../../backups/commands/pvcs/restore";
+import type { PvcMoveFlags } from "../../pvcs/commands/move/command";
 import type { PvcRescueFlags } from "../../recovery/commands/rescue/command";
 import type { JsonFlag } from "../../commands/terminal/terminal";
 import type { CliContext } from "./invocation";
@@ -13,7 +13,7 @@ import { parseNonEmptyText } from "./values";
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
 
-export function addClaimCommands(program: Command, context: CliContext): void {
+export function addPvcCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
   const claims = program
     .command("pvc")
@@ -22,24 +22,24 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .command("password")
     .description("print the password that opens the backups")
     .action(async () => {
-      const { claimsPasswordCommand } = await import("../../backups/commands/setup/secrets.js");
-      await claimsPasswordCommand(await shared());
+      const { pvcPasswordCommand } = await import("../../backups/commands/setup/secrets.js");
+      await pvcPasswordCommand(await shared());
     });
   claims
     .command("backup")
     .description("back up the PVCs now, and wait for the result")
     .argument("[names...]", "namespaces, or PVCs as NAMESPACE/NAME; default: all", collectSelection)
     .action(async (names: string[]) => {
-      const { claimsBackupCommand } = await import("../../backups/commands/pvcs/command.js");
-      end(await claimsBackupCommand(terminal, names, await shared()));
+      const { pvcBackupCommand } = await import("../../backups/commands/pvcs/command.js");
+      end(await pvcBackupCommand(terminal, names, await shared()));
     });
   claims
     .command("check")
     .description("run the daily check of all backups now, and wait for the result")
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
-      const { claimsCheckCommand } = await import("../../backups/commands/pvcs/command.js");
-      end(await claimsCheckCommand(terminal, await withStack(flags)));
+      const { pvcCheckCommand } = await import("../../backups/commands/pvcs/command.js");
+      end(await pvcCheckCommand(terminal, await withStack(flags)));
     });
   claims
     .command("list")
@@ -47,8 +47,8 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .argument("[name]", "a namespace, or a PVC as NAMESPACE/NAME", parseSelection)
     .option("--json", "print the result as JSON")
     .action(async (name: PvcName | string | undefined, flags: JsonFlag) => {
-      const { claimsSnapshotsCommand } = await import("../../backups/commands/pvcs/browse.js");
-      end(await claimsSnapshotsCommand(terminal, name, await withStack(flags)));
+      const { pvcSnapshotsCommand } = await import("../../backups/commands/pvcs/browse.js");
+      end(await pvcSnapshotsCommand(terminal, name, await withStack(flags)));
     });
   claims
     .command("files")
@@ -60,9 +60,9 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .addOption(new Option("--put-back", "put it back into the PVC").conflicts("output"))
     .option("-y, --yes", "do not ask before --put-back replaces it")
     .addOption(new Option("--json", "print the list as JSON").conflicts(["output", "putBack"]))
-    .action(async (name: PvcName, path: string | undefined, flags: Partial<ClaimFilesFlags>) => {
-      const { claimFilesCommand } = await import("../../backups/commands/pvcs/browse.js");
-      end(await claimFilesCommand(terminal, name, path ?? "", await withStack(flags)));
+    .action(async (name: PvcName, path: string | undefined, flags: Partial<PvcFilesFlags>) => {
+      const { pvcFilesCommand } = await import("../../backups/commands/pvcs/browse.js");
+      end(await pvcFilesCommand(terminal, name, path ?? "", await withStack(flags)));
     });
   claims
     .command("restore")
@@ -84,9 +84,9 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .option("--from <pvc>", "take the last backup of another PVC", parseClaim)
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
-    .action(async (names: string[], flags: Partial<ClaimRestoreFlags>) => {
-      const { claimsRestoreCommand } = await import("../../backups/commands/pvcs/restore.js");
-      end(await claimsRestoreCommand(terminal, names, await withStack(flags)));
+    .action(async (names: string[], flags: Partial<PvcRestoreFlags>) => {
+      const { pvcRestoreCommand } = await import("../../backups/commands/pvcs/restore.js");
+      end(await pvcRestoreCommand(terminal, names, await withStack(flags)));
     });
   claims
     .command("rescue")
@@ -96,8 +96,7 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .requiredOption("-o, --output <name>", "a new directory for the files", parseNonEmptyText)
     .option("--volume <name>", "the directory pvc-ID, if you must choose", parseNonEmptyText)
     .action(async (name: PvcName, flags: Pick<PvcRescueFlags, "host" | "output" | "volume">) => {
-      const { pvcRescueCommand } =
-        await import("../../recovery/commands/rescue/command.js");
+      const { pvcRescueCommand } = await import("../../recovery/commands/rescue/command.js");
       await pvcRescueCommand(terminal, name, await withStack(flags));
     });
   claims
@@ -106,9 +105,9 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .requiredOption("--to <worker>", "the VM that gets them", parseNonEmptyText)
     .option("-y, --yes", "do not ask")
-    .action(async (names: PvcName[], flags: Pick<ClaimMoveFlags, "to" | "yes">) => {
-      const { claimsMoveCommand } = await import("../../pvcs/commands/move/command.js");
-      end(await claimsMoveCommand(terminal, names, await withStack(flags)));
+    .action(async (names: PvcName[], flags: Pick<PvcMoveFlags, "to" | "yes">) => {
+      const { pvcMoveCommand } = await import("../../pvcs/commands/move/command.js");
+      end(await pvcMoveCommand(terminal, names, await withStack(flags)));
     });
   claims
     .command("accept")
@@ -118,8 +117,8 @@ export function addClaimCommands(program: Command, context: CliContext): void {
     .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
     .option("-y, --yes", "do not ask before a PVC starts empty")
     .action(async (names: PvcName[], flags: { yes?: boolean }) => {
-      const { claimsAcceptCommand } = await import("../../backups/commands/pvcs/accept.js");
-      end(await claimsAcceptCommand(terminal, names, await withStack(flags)));
+      const { pvcAcceptCommand } = await import("../../backups/commands/pvcs/accept.js");
+      end(await pvcAcceptCommand(terminal, names, await withStack(flags)));
     });
   addReattachCommand(claims, context);
 }
@@ -151,20 +150,20 @@ function collectSelection(text: string, earlier: string[] = []): string[] {
 }
 
 function parseSelection(text: string): PvcName | string {
-  const name = NAMESPACE.test(text) ? text : toClaimName(text);
+  const name = NAMESPACE.test(text) ? text : parsePvcArgument(text);
   if (name !== undefined) return name;
   throw new InvalidArgumentError("It must be a namespace, or NAMESPACE/NAME.");
 }
 
 /** Undefined unless the text has the form NAMESPACE/NAME. */
-export function toClaimName(text: string): PvcName | undefined {
+export function parsePvcArgument(text: string): PvcName | undefined {
   const [namespace = "", name = "", more] = text.split("/");
   const isClaim = NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined;
   return isClaim ? { namespace, name } : undefined;
 }
 
 function parseClaim(text: string): PvcName {
-  const name = toClaimName(text);
+  const name = parsePvcArgument(text);
   if (name !== undefined) return name;
   throw new InvalidArgumentError("It must be NAMESPACE/NAME, as status lists it.");
 }

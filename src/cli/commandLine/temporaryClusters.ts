@@ -1,10 +1,10 @@
 /** The commands for temporary clusters. */
 import type { Command } from "commander";
-import type { CopyFlags } from "../../temporaryClusters/commands/command";
+import type { TemporaryClusterFlags } from "../../temporaryClusters/commands/command";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
-export function addCopyCommands(
+export function addTemporaryClusterCommands(
   program: Command,
   { terminal, place, withStack, end }: CliContext,
 ): void {
@@ -25,26 +25,26 @@ export function addCopyCommands(
       "if it exists, update it and extend its lifetime",
   )
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
-    .action(async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyUpCommand } = await import("../../temporaryClusters/commands/command.js");
-      end(await copyUpCommand(terminal, holder, await withStack(flags)));
+    .action(async (holder: string, flags: Partial<TemporaryClusterFlags>) => {
+      const { temporaryUpCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await temporaryUpCommand(terminal, holder, await withStack(flags)));
     });
   command("list", "list the temporary clusters, their holders and when they expire").action(
-    async (flags: Partial<CopyFlags>) => {
-      const { copyListCommand } = await import("../../temporaryClusters/commands/command.js");
-      end(await copyListCommand(terminal, await withStack(flags)));
+    async (flags: Partial<TemporaryClusterFlags>) => {
+      const { temporaryListCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await temporaryListCommand(terminal, await withStack(flags)));
     },
   );
   ofHolder("down", "erase the holder's temporary cluster, with all its data").action(
-    async (holder: string, flags: Partial<CopyFlags>) => {
-      const { copyDownCommand } = await import("../../temporaryClusters/commands/command.js");
-      end(await copyDownCommand(terminal, holder, await withStack(flags)));
+    async (holder: string, flags: Partial<TemporaryClusterFlags>) => {
+      const { temporaryDownCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await temporaryDownCommand(terminal, holder, await withStack(flags)));
     },
   );
   command("sweep", "erase the expired temporary clusters").action(
-    async (flags: Partial<CopyFlags>) => {
-      const { copySweepCommand } = await import("../../temporaryClusters/commands/command.js");
-      end(await copySweepCommand(terminal, await withStack(flags)));
+    async (flags: Partial<TemporaryClusterFlags>) => {
+      const { temporarySweepCommand } = await import("../../temporaryClusters/commands/command.js");
+      end(await temporarySweepCommand(terminal, await withStack(flags)));
     },
   );
   copy
@@ -55,7 +55,8 @@ export function addCopyCommands(
     .argument("<down>", "the outcome of copy down")
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
-      const { copyCommentCommand } = await import("../../temporaryClusters/commands/comment.js");
-      end(await copyCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
+      const { temporaryCommentCommand } =
+        await import("../../temporaryClusters/commands/comment.js");
+      end(await temporaryCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
     });
 }

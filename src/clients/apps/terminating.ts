@@ -8,12 +8,12 @@
  */
 import { z } from "zod";
 import { FLUX_KIND_TABLE } from "../flux/view";
-import { holdsClaim } from "../../pvcs/clients/heldPvcs";
+import { holdsPvc } from "../../pvcs/clients/heldPvcs";
 import { ONE_PAGE, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { parsePod } from "../kube/objects";
 import { shortReason } from "../kube/podWaitLimit";
-import { PV_API, listVolumeClaims, pvcTitle } from "../kube/volumes";
+import { PV_API, listPvcs, pvcTitle } from "../kube/volumes";
 import { readSubstitutionMask } from "./secretValues";
 
 const GRACE_MS = 5 * 60_000;
@@ -39,7 +39,7 @@ export interface TerminatingObject {
   cause: string;
 }
 
-export interface TerminatingClaim {
+export interface TerminatingPvc {
   /** NAMESPACE/NAME. */
   claim: string;
   /** For messages, if the name has a secret variable of Flux. */
@@ -65,19 +65,19 @@ const isDeleted = ({ metadata }: WithMetadata): boolean =>
 const isOverdue = ({ metadata }: WithMetadata, now: number): boolean =>
   now - Date.parse(deletable.parse(metadata).deletionTimestamp ?? "") > GRACE_MS;
 
-export async function findTerminatingClaims(
+export async function findTerminatingPvcs(
   objects: ObjectApi,
   listPods: () => Promise<KubeObject[] | undefined>,
   now: number,
-): Promise<TerminatingClaim[]> {
-  const deleted = (await listVolumeClaims(objects)).filter(isDeleted);
+): Promise<TerminatingPvc[]> {
+  const deleted = (await listPvcs(objects)).filter(isDeleted);
   if (deleted.length === 0) return [];
   // Without the pods, each of these PVCs counts.
   const pods = ((await listPods()) ?? []).map(parsePod);
   const stuck = deleted.flatMap((claim) => {
     const name = pvcTitle(claim.metadata);
     const owner = claim.metadata.ownerReferences.find(({ controller }) => controller === true)?.uid;
-    const holders = pods.filter((pod) => holdsClaim(pod, { name, owner }));
+    const holders = pods.filter((pod) => holdsPvc(pod, { name, owner }));
     const areEnding = holders.length > 0 && holders.every(({ isTerminating }) => isTerminating);
     const isGoing = areEnding && !isOverdue(claim, now);
     if (isGoing) return [];
@@ -92,8 +92,8 @@ export async function findTerminatingClaims(
 
 async function hideSecretNames(
   objects: ObjectApi,
-  stuck: readonly TerminatingClaim[],
-): Promise<TerminatingClaim[]> {
+  stuck: readonly TerminatingPvc[],
+): Promise<TerminatingPvc[]> {
   const titles = stuck.map(({ claim, pods }) => ["PVC", claim, ...pods].join(" "));
   const mask = await readSubstitutionMask(objects, titles);
   return stuck.map((one) => ({

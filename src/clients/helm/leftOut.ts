@@ -71,5 +71,8 @@ export function writePostRenderer(plugins: string, kinds: readonly string[]): No
   mkdirSync(join(plugins, PLUGIN));
   writeFileSync(join(plugins, PLUGIN, "plugin.yaml"), JSON.stringify(manifest));
   // Helm splits a command at its spaces before it expands variables.
-  return { FILTER_NODE: process.execPath, FILTER_FILE: binModulePath("src/clients/helm/postRenderer") };
+  return {
+    FILTER_NODE: process.execPath,
+    FILTER_FILE: binModulePath("src/clients/helm/postRenderer"),
+  };
 }

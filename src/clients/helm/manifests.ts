@@ -74,7 +74,7 @@ export function withHelmMetadata(
   return { ...object, metadata: { ...metadata, namespace, labels, annotations } };
 }
 
-export const isVolumeClaim = ({ kind }: Manifest): boolean => kind === "PersistentVolumeClaim";
+export const isPvc = ({ kind }: Manifest): boolean => kind === "PersistentVolumeClaim";
 
 /** Empty for the core group. */
 export const apiGroupName = ({ apiVersion }: { apiVersion: string }): string =>

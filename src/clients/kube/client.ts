@@ -1,7 +1,7 @@
 /** The API calls that change a cluster, and those of a drain. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import type { DeletedClaim } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
 import { askForReplacement } from "./admission";
 import type { Admission } from "./admission";
 import type { KubeApiFailover } from "./controllers";
@@ -21,7 +21,7 @@ import { excludesStoppingNodes } from "./servicePools";
 import { listLoadBalancers } from "./services";
 import type { LoadBalancerService } from "./services";
 import { retainHeldVolumes } from "../../pvcs/clients/heldPvcs";
-import { listDeletedClaims, listPersistentVolumes, patchObject } from "./volumes";
+import { listDeletedPvcs, listPersistentVolumes, patchObject } from "./volumes";
 import type { PersistentVolume } from "./volumes";
 
 const lease = z.object({ renewTime: z.string().optional() });
@@ -129,12 +129,12 @@ export class KubeClient {
   }
 
   /** The PVCs that have a volume, and are being deleted. */
-  listDeletedClaims(): Promise<DeletedClaim[]> {
-    return listDeletedClaims(this.objects);
+  listDeletedPvcs(): Promise<DeletedPvc[]> {
+    return listDeletedPvcs(this.objects);
   }
 
   /** Retains the volumes of those that the pods of the node hold, and returns these PVCs. */
-  async retainVolumesHeldOn(node: string): Promise<DeletedClaim[]> {
+  async retainVolumesHeldOn(node: string): Promise<DeletedPvc[]> {
     return retainHeldVolumes(this.objects, await this.listPods(node));
   }
 

@@ -120,7 +120,7 @@ const workload = z.object({
 async function isMissing(objects: ObjectApi, node: KubeNode, before: NodeDuty): Promise<boolean> {
   const { kind, namespace, name } = before;
   const path = `/apis/apps/v1/namespaces/${namespace}/${kind.toLowerCase()}s/${name}`;
-  // A daemon of Ceph whose data is on a claim may have moved to another node.
+  // A daemon of Ceph whose data is on a PVC may have moved to another node.
   const [found, ofNode] = await Promise.all([
     objects.get(path),
     kind === "DaemonSet" ? objects.list(podsApiPath(namespace), onNode(node)) : undefined,

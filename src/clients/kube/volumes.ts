@@ -1,9 +1,9 @@
-/** PersistentVolumes and their claims. */
+/** PersistentVolumes and their PVCs. */
 import { z } from "zod";
-import type { DeletedClaim } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
 import { isScratchData } from "../../pvcs/contract/retention";
-import type { ClaimLifetime } from "../../pvcs/contract/retention";
+import type { PvcLifetime } from "../../pvcs/contract/retention";
 import { ONE_PAGE, parseKubeObject } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { labelRequirement, selects } from "./objects";
@@ -91,11 +91,11 @@ export function splitPvcTitle(title: string): PvcName {
   return { namespace, name };
 }
 
-export const claimsApiPath = (namespace: string): string =>
+export const pvcsApiPath = (namespace: string): string =>
   `/api/v1/namespaces/${namespace}/persistentvolumeclaims`;
 
 export const pvcApiPath = ({ namespace, name }: PvcName): string =>
-  `${claimsApiPath(namespace)}/${name}`;
+  `${pvcsApiPath(namespace)}/${name}`;
 
 export async function listPersistentVolumes(objects: ObjectApi): Promise<PersistentVolume[]> {
   return (await objects.list(PV_API, ONE_PAGE)).map((one) => volume.parse(one));
@@ -107,14 +107,14 @@ export function parsePersistentVolumeList(json: string): PersistentVolume[] {
   return items.map((one) => volume.parse(parseKubeObject(one)));
 }
 
-export async function listVolumeClaims(objects: ObjectApi): Promise<KubePvc[]> {
+export async function listPvcs(objects: ObjectApi): Promise<KubePvc[]> {
   const claims = await objects.list("/api/v1/persistentvolumeclaims", ONE_PAGE);
   return claims.map((one) => claim.parse(one));
 }
 
 /** The PVCs that have a volume, and are being deleted. A volume counts as erased unless seen. */
-export async function listDeletedClaims(objects: ObjectApi): Promise<DeletedClaim[]> {
-  const deleted = (await listVolumeClaims(objects)).filter(
+export async function listDeletedPvcs(objects: ObjectApi): Promise<DeletedPvc[]> {
+  const deleted = (await listPvcs(objects)).filter(
     ({ metadata, spec }) => metadata.deletionTimestamp !== undefined && spec.volumeName !== "",
   );
   const volumes = deleted.length === 0 ? [] : await listPersistentVolumes(objects);
@@ -146,7 +146,7 @@ export const patchObject = (objects: ObjectApi, path: string, body: object): Pro
 
 export const pvApiPath = ({ metadata }: PersistentVolume): string => `${PV_API}/${metadata.name}`;
 
-/** A provisioner names a volume by the UID of its claim, so no other volume has had that name. */
+/** A provisioner names a volume by the UID of its PVC, so no other volume has had that name. */
 export const isProvisionedName = (name: string): boolean =>
   /^pvc-[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/.test(name);
 
@@ -162,7 +162,7 @@ export const hasRetainPolicy = ({ spec }: PersistentVolume): boolean =>
 
 export const isVolumeBound = ({ status }: PersistentVolume): boolean => status.phase === "Bound";
 
-/** Whether its claim was deleted. The phase alone may be stale: a controller writes it later. */
+/** Whether its PVC was deleted. The phase alone may be stale: a controller writes it later. */
 export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
   status.phase === "Released" && spec.claimRef.uid !== "";
 
@@ -170,20 +170,20 @@ export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
 export const isPvReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
   claimRef.name !== "" && claimRef.uid === "";
 
-export const claimLifetime = ({ metadata, spec }: KubePvc): ClaimLifetime => ({
+export const lifetimeOfPvc = ({ metadata, spec }: KubePvc): PvcLifetime => ({
   className: text.catch("").parse(spec["storageClassName"]),
   owners: metadata.ownerReferences,
 });
 
-/** Whether the claim ends with its pod or its job, as that of a generic ephemeral volume. */
-export const isEphemeralClaim = (claim: KubePvc): boolean => isScratchData(claimLifetime(claim));
+/** Whether the PVC ends with its pod or its job, as that of a generic ephemeral volume. */
+export const isScratchPvc = (claim: KubePvc): boolean => isScratchData(lifetimeOfPvc(claim));
 
-const withClaims = z.object({
+const withPvcs = z.object({
   volumes: z
     .array(z.object({ persistentVolumeClaim: z.object({ claimName: z.string() }).optional() }))
     .default([]),
 });
 
-/** The names of the claims that a pod or its template mounts. */
-export const mountedClaims = ({ spec }: { spec?: unknown }): string[] =>
-  withClaims.parse(spec ?? {}).volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+/** The names of the PVCs that a pod or its template mounts. */
+export const mountedPvcs = ({ spec }: { spec?: unknown }): string[] =>
+  withPvcs.parse(spec ?? {}).volumes.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);

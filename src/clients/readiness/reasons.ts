@@ -4,7 +4,7 @@ import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
 import { podsApiPath } from "../kube/podPaths";
 import { shortReason } from "../kube/podWaitLimit";
-import { mountedClaims } from "../kube/volumes";
+import { mountedPvcs } from "../kube/volumes";
 
 const PODS = 3;
 const EVENTS = 5;
@@ -100,7 +100,7 @@ function warningsAbout({ metadata }: KubeObject, warnings: readonly KubeObject[]
 /** The scheduler only says that a claim is not bound. The claim's events say why. */
 function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]): string[] {
   const all = warnings.map((one) => event.parse(one));
-  return mountedClaims(object).flatMap((claim) => {
+  return mountedPvcs(object).flatMap((claim) => {
     const own = all.filter(
       ({ involvedObject: { kind, namespace, name } }) =>
         kind === "PersistentVolumeClaim" &&
@@ -139,7 +139,7 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
   const { name, namespace } = object.metadata;
   const { status } = pod.parse(object);
-  const claims = mountedClaims(object);
+  const claims = mountedPvcs(object);
   const of = `pod ${namespace}/${name}`;
   return [
     ...schedulingFaults(object).map((fault) => `${of}: ${fault}`),

@@ -7,7 +7,7 @@ import { openForge, pushOfRepeatedCiRun, readCiWorkflowRun } from "../forge/envi
 import type { CommentMarker } from "../forge/marker";
 import { withJobLock } from "../lock/jobLock";
 import type { JobLockFlags } from "../lock/jobLock";
-import { claimEntryKey, diffReviewedPlan } from "../plan/hash";
+import { pvcEntryKey, diffReviewedPlan } from "../plan/hash";
 import type { PlanHash } from "../plan/hash";
 import type { OnPulumiStart } from "../pulumi/runner";
 import { urnLabel } from "../pulumi/urn";
@@ -176,7 +176,7 @@ function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
 
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
   const claims = new Map(
-    (model.claimLosses ?? []).map((one) => [claimEntryKey(one), `the loss of the PVC ${one.name}`]),
+    (model.claimLosses ?? []).map((one) => [pvcEntryKey(one), `the loss of the PVC ${one.name}`]),
   );
   const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged, ...claims.keys()];
   const { added, changed, removed, unnamed, unnamedClaims } = diffReviewedPlan(

@@ -2,10 +2,10 @@
 import { z } from "zod";
 import { parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
-import { giteaClaimOfSeed } from "../../pvcs/observation/giteaSeed";
+import { giteaPvcOfSeed } from "../../pvcs/observation/giteaSeed";
 import {
   TYPES_THAT_REMOVE_APPS,
-  isClaimInFluxPlan,
+  isPvcInFluxPlan,
   listObjectsOfFluxPlan,
   matchesMaskedText,
 } from "../../observation/judge/effects";
@@ -44,7 +44,7 @@ const changesObjects = (change: ResourceChange): boolean =>
 
 function namesClaim({ flux, claimLosses = [] }: PreviewModel, claim: string): boolean {
   return (
-    isClaimInFluxPlan(flux, claim) || claimLosses.some(({ name }) => matchesMaskedText(name, claim))
+    isPvcInFluxPlan(flux, claim) || claimLosses.some(({ name }) => matchesMaskedText(name, claim))
   );
 }
 
@@ -53,7 +53,7 @@ const mayRenewGiteaClaim = (events: string, claim: string): boolean =>
   listPlannedSteps(events).some(
     (step) =>
       !["same", "refresh"].includes(step.op) &&
-      giteaClaimOfSeed(step.urn, (step.old ?? step.new)?.inputs) === claim,
+      giteaPvcOfSeed(step.urn, (step.old ?? step.new)?.inputs) === claim,
   );
 
 const placed = z.object({

@@ -27,9 +27,12 @@ import { readRecordedState, withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
-import { warnOfClaimData } from "../../pvcs/commands/erase/pvcData";
+import { warnOfPvcData } from "../../pvcs/commands/erase/pvcData";
 import { confirmRemoval } from "./confirmRemoval";
-import { namesOwnCopy, purgeSiteCopy } from "../../temporaryClusters/commands/remove";
+import {
+  namesOwnTemporaryCluster,
+  purgeTemporaryCluster,
+} from "../../temporaryClusters/commands/remove";
 import { warnOfLastWrites } from "./lastWrites";
 import { eraseReleasedVolume, findErasableVolume } from "../../pvcs/commands/erase/releasedVolume";
 import { eraseVmData } from "./vmData";
@@ -79,8 +82,8 @@ async function purgeOne(
     const remedy = `${ownCommand("status")} lists the released volumes.`;
     throw new CliError(`the cluster has no released volume ${name}`, EXIT.failed, remedy);
   }
-  const isStack = namesOwnCopy(name, prefix);
-  if (isStack && (await purgeSiteCopy(terminal, stackHosts, state, flags))) return;
+  const isStack = namesOwnTemporaryCluster(name, prefix);
+  if (isStack && (await purgeTemporaryCluster(terminal, stackHosts, state, flags))) return;
   const { hosts } = await terminal.during("looking at the hosts", () => stackHosts.observe());
   // An interruption makes hosts look unreachable.
   stackHosts.signal.throwIfAborted();
@@ -122,7 +125,7 @@ async function purgeOrphan(
   }
   warnOfLastWrites(terminal, [orphan]);
   const [vm = ""] = name.split(".");
-  if (kind === "volume") await warnOfClaimData(terminal, stackHosts, state, vm);
+  if (kind === "volume") await warnOfPvcData(terminal, stackHosts, state, vm);
   await confirmRemoval(terminal, { kind, name, stack }, flags.confirm, stackHosts.signal);
   await recheckAfterAnswer(async () =>
     refuseNeeded((await readRecordedState(terminal, flags)) ?? state),

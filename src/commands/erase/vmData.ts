@@ -17,7 +17,7 @@ import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { warnOfClaimData } from "../../pvcs/commands/erase/pvcData";
+import { warnOfPvcData } from "../../pvcs/commands/erase/pvcData";
 import { warnOfLastWrites } from "./lastWrites";
 
 export interface PurgeTargetFlags extends StackFlags {
@@ -51,7 +51,7 @@ export async function eraseVmData(
   refuseKept(data.host, data.listing.kept);
   for (const path of data.listing.data) terminal.note(`${data.host}: ${path}`);
   warnOfLastWrites(terminal, orphans);
-  await warnOfClaimData(terminal, stackHosts, state, name);
+  await warnOfPvcData(terminal, stackHosts, state, name);
   const question = `Type ${name} to erase this data of the stack ${stack} for good: `;
   await confirmByTypingName(terminal, question, name, flags.confirm, stackHosts.signal);
   // Only the site and the state know whether another VM shares the data by now.

@@ -78,7 +78,7 @@ export class Locked extends CliError {
   }
 }
 
-export class CopyStackBackend {
+export class TaggedStackBackend {
   /** One for each lock that this command has. They learn of each `pulumi` that it starts. */
   readonly watchdogs = new Set<LockWatchdog>();
   /** The holders' locks that this command has. `withEngine` records its process on them. */
@@ -102,7 +102,10 @@ export class CopyStackBackend {
    * commands leave the checkout alone. `scratch`: an empty directory that lasts as long as the
    * result is used.
    */
-  static async open({ directory, stack }: StackFlags, scratch: string): Promise<CopyStackBackend> {
+  static async open(
+    { directory, stack }: StackFlags,
+    scratch: string,
+  ): Promise<TaggedStackBackend> {
     // A killed command may have left the credentials of its plugins.
     sweepPrivateDirectories();
     const file =
@@ -118,7 +121,7 @@ export class CopyStackBackend {
     const settings = readStackSettings({ directory, stack }).file;
     const prefix = stack.slice(0, -base.length);
     const isCloud = /^https?:/.test(url);
-    return new CopyStackBackend(
+    return new TaggedStackBackend(
       directory,
       base,
       prefix,

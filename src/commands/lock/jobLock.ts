@@ -12,10 +12,10 @@ import { pulumiCommand } from "../../contract/commands";
 import type { OnPulumiStart } from "../pulumi/runner";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { CopyStackBackend, Locked } from "./backend";
+import { TaggedStackBackend, Locked } from "./backend";
 import { cancelKilledUpdate } from "./leftLocks";
-import { CopyHolderLock } from "./lock";
-import { copyLockName } from "./markers";
+import { HeartbeatLock } from "./lock";
+import { holderLockName } from "./markers";
 
 export interface JobLockFlags extends StackFlags {
   recoverLock?: boolean;
@@ -32,15 +32,15 @@ export async function withJobLock<T>(
 ): Promise<T> {
   if (flags.recoverLock !== true) return withLockCleanup(flags, work);
   return withPrivateDirectory(async (scratch) => {
-    const backend = await CopyStackBackend.open(flags, scratch);
+    const backend = await TaggedStackBackend.open(flags, scratch);
     if (backend.isCloud) {
       terminal.note("--recover-lock has no effect: Pulumi Cloud does not name a lock's owner.");
       return work();
     }
-    const name = copyLockName(backend.base, HOLDER);
+    const name = holderLockName(backend.base, HOLDER);
     // A signal ends the command as a kill does, and the next command recovers.
     const signal = new AbortController().signal;
-    const lock = new CopyHolderLock(backend, name, { terminal, signal });
+    const lock = new HeartbeatLock(backend, name, { terminal, signal });
     try {
       if (!(await lock.acquire(false, () => recover(terminal, backend, name)))) {
         throw new Locked(`another job changes ${backend.base}`, "Repeat this job after its end.");
@@ -68,7 +68,7 @@ export async function withLockCleanup<T>(
       cleanUp = async () => {
         if (child.signalCode === null) return;
         await withPrivateDirectory(async (scratch) => {
-          const backend = await CopyStackBackend.open(flags, scratch);
+          const backend = await TaggedStackBackend.open(flags, scratch);
           if (!backend.isCloud) await backend.cancelLockOf(backend.base, engine);
         });
       };
@@ -79,7 +79,11 @@ export async function withLockCleanup<T>(
   }
 }
 
-async function recover(terminal: Terminal, backend: CopyStackBackend, lock: string): Promise<void> {
+async function recover(
+  terminal: Terminal,
+  backend: TaggedStackBackend,
+  lock: string,
+): Promise<void> {
   const stack = backend.base;
   await cancelKilledUpdate(backend, stack, lock).catch((error: unknown) => {
     if (!(error instanceof Locked)) throw error;
@@ -91,7 +95,7 @@ async function recover(terminal: Terminal, backend: CopyStackBackend, lock: stri
 
 /** Records the engine of the work. If a signal ends only the engine, this removes its lock. */
 async function withRecordedEngine<T>(
-  backend: CopyStackBackend,
+  backend: TaggedStackBackend,
   work: (onStart: OnPulumiStart) => Promise<T>,
 ): Promise<T> {
   let cleanUp = (): Promise<void> => Promise.resolve();

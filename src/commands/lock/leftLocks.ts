@@ -9,7 +9,7 @@ import { hostname } from "node:os";
 import { isProcessAlive } from "../../base/processStatus";
 import { fromJson } from "../../contract/json";
 import { PULUMI_PROCESS_TAG, lockOwnerSchema } from "./backend";
-import type { CopyStackBackend } from "./backend";
+import type { TaggedStackBackend } from "./backend";
 import { isHolderLockStack } from "./markers";
 
 /** On a holder's lock: the stack that its command creates. It is written before the creation. */
@@ -20,7 +20,7 @@ export const CREATING_STACK_TAG = "pulumi-microvm:creating";
  * Throws Locked if that is not certain.
  */
 export async function cancelKilledUpdate(
-  backend: Pick<CopyStackBackend, "tags" | "cancelLockOf">,
+  backend: Pick<TaggedStackBackend, "tags" | "cancelLockOf">,
   stack: string,
   lock: string,
 ): Promise<void> {
@@ -35,7 +35,7 @@ export async function cancelKilledUpdate(
  * steps right now: its lock names the stack too, or it has written the lease by the second check.
  */
 export async function findHalfCreatedStack(
-  backend: Pick<CopyStackBackend, "base" | "stacks" | "tags">,
+  backend: Pick<TaggedStackBackend, "base" | "stacks" | "tags">,
   lock: string,
   lacksLease: (stack: string) => Promise<boolean>,
 ): Promise<string | undefined> {

@@ -16,7 +16,7 @@ import { pause } from "../../base/wait";
 import { CliError, EXIT, errorText } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
 import { Locked } from "./backend";
-import type { CopyStackBackend } from "./backend";
+import type { TaggedStackBackend } from "./backend";
 import { HEARTBEAT_TAG, SILENCE_SECONDS, lockOfMarker, newLockMarker, staySilent } from "./markers";
 import { LockWatchdog } from "./watchdog";
 
@@ -24,11 +24,11 @@ const BEAT_MS = 15_000;
 const KILL_MS = 90_000;
 
 type Stacks = Pick<
-  CopyStackBackend,
+  TaggedStackBackend,
   "base" | "watchdogs" | "stacks" | "create" | "remove" | "cancel" | "tags" | "setTag"
 >;
 
-export interface CopyLockCaller {
+export interface HolderLockCaller {
   terminal: Pick<Terminal, "note" | "during">;
   signal: AbortSignal;
 }
@@ -37,7 +37,7 @@ export interface CopyLockCaller {
 type Recover = () => Promise<void>;
 
 /** For one command. Call `release` after `acquire`, whatever its result. */
-export class CopyHolderLock {
+export class HeartbeatLock {
   private readonly marker: string;
   private readonly watchdog = new LockWatchdog(Date.now() + KILL_MS);
   private readonly released = new AbortController();
@@ -49,7 +49,7 @@ export class CopyHolderLock {
   constructor(
     private readonly backend: Stacks,
     private readonly lock: string,
-    private readonly caller: CopyLockCaller,
+    private readonly caller: HolderLockCaller,
   ) {
     this.marker = newLockMarker(lock);
     backend.watchdogs.add(this.watchdog);

@@ -11,7 +11,7 @@ import { sha256 } from "../../base/hash";
 import { cancelledError, pause } from "../../base/wait";
 import { LOCK_MARKER } from "../../contract/lockStacks";
 import { fromJson } from "../../contract/json";
-import type { CopyStackBackend } from "./backend";
+import type { TaggedStackBackend } from "./backend";
 
 export const HEARTBEAT_TAG = "pulumi-microvm:heartbeat";
 /**
@@ -25,7 +25,7 @@ const LOOK_MS = 3_000;
 const heartbeat = z.object({ count: z.int(), silenceSeconds: z.number().nonnegative() });
 
 /** The name of the holder's lock. A holder can be any text, so the name has its hash. */
-export const copyLockName = (base: string, holder: string): string =>
+export const holderLockName = (base: string, holder: string): string =>
   `${base}.lock.${sha256(holder).slice(0, 16)}`;
 
 export const isHolderLockStack = (base: string, stack: string): boolean =>
@@ -48,7 +48,7 @@ export function lockOfMarker(stack: string): string | undefined {
  * disappears.
  */
 export async function staySilent(
-  backend: Pick<CopyStackBackend, "base" | "tags">,
+  backend: Pick<TaggedStackBackend, "base" | "tags">,
   markers: readonly string[],
   signal: AbortSignal,
 ): Promise<boolean> {

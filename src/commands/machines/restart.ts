@@ -1,9 +1,9 @@
 /** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
 import { hasReason, isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
-import { keepDeletedClaimRemedy } from "../../pvcs/clients/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../pvcs/clients/deletedPvcs";
 import { ownCommand } from "../../contract/commands";
-import { describeClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss } from "../../pvcs/contract/deletedPvcs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import { beginClusterReads } from "../../observation/earlyReads";
@@ -174,8 +174,8 @@ function restartPlanText(
     ...indented(stages.flat().map(lineOfVm)),
     ...cluster,
     ...claimLosses.flatMap((loss) => [
-      `Data lost: ${describeClaimLoss(loss)}`,
-      `  ${keepDeletedClaimRemedy(loss.name)}`,
+      `Data lost: ${describePvcLoss(loss)}`,
+      `  ${keepDeletedPvcRemedy(loss.name)}`,
     ]),
     "No edit of the site is applied.",
   ].join("\n");

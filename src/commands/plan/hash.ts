@@ -10,7 +10,7 @@ import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
-import type { DeletedClaim } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
 import type { FluxLoss } from "../../contract/fluxPlan";
 import type { Notice } from "../../contract/notices";
 import type { ResourceType } from "../../contract/resources";
@@ -48,7 +48,7 @@ export interface PlanHash {
 export function planHash(
   steps: readonly EngineStep[],
   flux: readonly Notice<"flux">[],
-  claims: readonly DeletedClaim[] = [],
+  claims: readonly DeletedPvc[] = [],
   questions: readonly Notice<"question">[] = [],
 ): PlanHash {
   const lines = steps
@@ -79,14 +79,14 @@ function lossesOf({ urn, isPushed, losses, released = [] }: Notice<"flux">): [st
 }
 
 /** Takes the place of a URN in the entry of a PVC. */
-export const claimEntryKey = ({ uid }: DeletedClaim): string => `PVC ${uid}`;
+export const pvcEntryKey = ({ uid }: DeletedPvc): string => `PVC ${uid}`;
 
 /** No step has these words, so they identify the entries of PVCs in a comment. */
 const CLAIM_FATES = { erased: "erases", released: "releases" };
 
 /** Somebody may delete a PVC after the review. */
-const lossOfClaim = (claim: DeletedClaim): [string, string] => [
-  claimEntryKey(claim),
+const lossOfClaim = (claim: DeletedPvc): [string, string] => [
+  pvcEntryKey(claim),
   claim.isErased ? CLAIM_FATES.erased : CLAIM_FATES.released,
 ];
 

@@ -1,5 +1,5 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
-import type { ClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { ClusterPlan, PackageChange, PlanEffect, ServiceOutage } from "../../contract/notices";
 import type { PlannedHostLoss } from "../stack/hostLoss/losses";
@@ -28,7 +28,7 @@ export interface PreviewModel {
   /** The apps whose pods cannot move away from a node that goes down. Absent: none. */
   stoppedApps?: ServiceOutage[];
   /** The PVCs that are being deleted, and go when a step ends their pod. Absent: none. */
-  claimLosses?: ClaimLoss[];
+  claimLosses?: PvcLoss[];
   /** What Flux does with the tree. Absent if that is nothing. */
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */

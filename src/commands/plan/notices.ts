@@ -1,7 +1,7 @@
 /** Sums up the provider's notices of a run: contract/notices.ts. Pure. */
 import { ownCommand } from "../../contract/commands";
-import { distinctClaimLosses } from "../../pvcs/contract/deletedPvcs";
-import type { ClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import { distinctPvcLosses } from "../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";
@@ -20,7 +20,7 @@ export interface RunNotices {
   /** The announced Services. Empty unless a step takes a member down. */
   services: ServiceOutage[];
   stoppedApps: ServiceOutage[];
-  claimLosses: ClaimLoss[];
+  claimLosses: PvcLoss[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly Notice<"flux">[];
   findings: ReadonlyMap<string, HostLeftoverKind>;
@@ -48,7 +48,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     cluster: notices("cluster").map(planIn).at(-1),
     services: mergeOutages(outages.flatMap((one) => one.services)),
     stoppedApps: mergeOutages(outages.flatMap((one) => one.apps ?? [])),
-    claimLosses: distinctClaimLosses(notices("claimLoss").map(({ loss }) => loss)),
+    claimLosses: distinctPvcLosses(notices("claimLoss").map(({ loss }) => loss)),
     flux: lastByUrn(notices("flux")),
     findings: new Map(notices("found").map(({ urn, found }) => [urn, found])),
     questions: lastByUrn(notices("question")),

@@ -1,7 +1,7 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand } from "../../contract/commands";
-import { describeClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss } from "../../pvcs/contract/deletedPvcs";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { Notice } from "../../contract/notices";
@@ -136,7 +136,7 @@ export function collectPreviewWarnings(
 ): PlanProblem[] {
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
-    claimLosses.some((loss) => text.startsWith(describeClaimLoss(loss))) ||
+    claimLosses.some((loss) => text.startsWith(describePvcLoss(loss))) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||
     problems.some((problem) => text.startsWith(problem.text));
   const found = log.diagnostics

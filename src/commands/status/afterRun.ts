@@ -7,7 +7,7 @@
 import type { Notice } from "../../contract/notices";
 import type { DataSurvey } from "../../observation/data";
 import { urnLabel } from "../pulumi/urn";
-import { giteaClaimInState } from "../../pvcs/commands/giteaPvc";
+import { giteaPvcInState } from "../../pvcs/commands/giteaPvc";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import { NOTHING_OBSERVED } from "./findings/observedStack";
@@ -33,7 +33,7 @@ export function tabulateRun(
     isInRecovery: surveys.some((one) => one.isInRecovery),
     reports: nameReportSubjects(reports, state),
     gaps: surveys.flatMap(({ gaps = [] }) => gaps),
-    giteaClaim: giteaClaimInState(state),
+    giteaClaim: giteaPvcInState(state),
     backupDuty: readClusterBackupDuty(state, flags),
   };
 }

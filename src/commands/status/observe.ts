@@ -10,7 +10,7 @@ import { BACKUP_SCHEDULES } from "../../site/cluster/schema";
 import { isResource } from "../pulumi/resources";
 import { canOpenClusterBackups } from "../../backups/commands/keys";
 import { bindRecordedCluster } from "../stack/cluster";
-import { giteaClaimInState } from "../../pvcs/commands/giteaPvc";
+import { giteaPvcInState } from "../../pvcs/commands/giteaPvc";
 import { buildClusterLayout } from "../stack/hostLoss/layout";
 import { assessHostLosses, withObservedBackups } from "../stack/hostLoss/losses";
 import { tryLoadSiteModel } from "../stack/site";
@@ -92,7 +92,7 @@ async function readStack(
     fluxRevisions,
     volumes,
     apps,
-    giteaClaim: giteaClaimInState(state),
+    giteaClaim: giteaPvcInState(state),
     clusterBackups,
     backupDuty: readClusterBackupDuty(state, flags),
   };

@@ -10,11 +10,11 @@ import { safeLine } from "../terminal/escape";
 import { formatTable } from "../terminal/table";
 import type { Terminal } from "../terminal/terminal";
 import {
-  CLAIM_COLUMNS,
+  PVC_COLUMNS,
   backupAgeCell,
-  claimTableRow,
+  pvcTableRow,
   describeDailyCheck,
-  describeLostClaims,
+  describeLostPvcs,
 } from "../../pvcs/commands/status/pvcsText";
 import { mayHaveUnseenBackups } from "../../pvcs/commands/status/rows";
 import { siteTime } from "./findings/clock";
@@ -79,7 +79,7 @@ export function statusText(
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),
-    describeLostClaims(knownRows(apps?.claims)),
+    describeLostPvcs(knownRows(apps?.claims)),
     formatFindingsAndVerdict(findings, terminal),
   ];
   return sections.filter((section) => section !== "").join("\n\n");
@@ -107,12 +107,12 @@ function claimSection(apps: AppsStatus, titled: Titled, now: number): string {
   if (claims.length === 0) return "";
   const rows = claims.map((one) => {
     if (!knownValue(apps.backups) && knownRows(apps.excludedClaims).includes(one.claim)) {
-      return [...claimTableRow(one), "excluded"];
+      return [...pvcTableRow(one), "excluded"];
     }
     const age = backupAgeCell(knownValue(apps.backups)?.claims[one.claim], now);
-    return [...claimTableRow(one), age === "none" && mayHaveUnseenBackups(apps) ? "unknown" : age];
+    return [...pvcTableRow(one), age === "none" && mayHaveUnseenBackups(apps) ? "unknown" : age];
   });
-  return titled("PVCs", [...CLAIM_COLUMNS, "BACKUP"], rows);
+  return titled("PVCs", [...PVC_COLUMNS, "BACKUP"], rows);
 }
 
 function volumeSections(

@@ -36,7 +36,7 @@ const contentsOf = ({ wanted }: FluxDraft): ObjectContent[] =>
 
 /**
  * Names what in the new tree still needs an object that Flux deletes: the same object, an object in
- * the deleted namespace, a claim of the deleted volume, or a workload that mounts the deleted
+ * the deleted namespace, a PVC of the deleted volume, or a workload that mounts the deleted
  * claim. Undefined if nothing does, so the deletion looks deliberate.
  */
 export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undefined> {
@@ -61,7 +61,7 @@ export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undef
 }
 
 /**
- * Whether an object of the new tree mounts the claim, so that deleting the claim is an accident.
+ * Whether an object of the new tree mounts the PVC, so that deleting the PVC is an accident.
  * Charts are not rendered here, so a HelmRelease is judged by its values and by Helm's record.
  */
 async function usesClaim(draft: FluxDraft, content: ObjectContent, claim: Ref): Promise<boolean> {

@@ -2,9 +2,9 @@
  * Predicts what Flux creates and changes, for the preview. Nothing is applied.
  *
  * An example: a commit changes the storage class of a PersistentVolumeClaim.
- * 1. `findChangeCandidates` finds that the claim differs from the commit that Flux runs.
+ * 1. `findChangeCandidates` finds that the PVC differs from the commit that Flux runs.
  * 2. `dryRun` sends it to the API server, which answers that the field is immutable.
- * 3. `recordChange` notes that the Kustomization will fail. With `force`, Flux deletes the claim
+ * 3. `recordChange` notes that the Kustomization will fail. With `force`, Flux deletes the PVC
  *    and creates it again, so it records a loss of data instead.
  *
  * `label` is NAMESPACE/NAME of a Kustomization. `draft.unread` lists what the preview cannot tell.

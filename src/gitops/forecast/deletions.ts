@@ -1,12 +1,12 @@
 /**
  * What Flux deletes, and what Flux, Helm and Kubernetes then delete with it.
  *
- * An example: a commit renames the Kustomization `apps` to `shop`. It has a namespace with a claim.
+ * An example: a commit renames the Kustomization `apps` to `shop`. It has a namespace with a PVC.
  * 1. `prune`: the inventory of the root has `apps`, and its new build does not.
  * 2. `drop` looks up `apps` in the table `RULES`. Nothing keeps it, so Flux deletes it.
  * 3. `cascade`: a deleted Kustomization drops its own inventory, and so the namespace.
  * 4. `drop`: `shop` has the namespace too, but may apply it too late. So Flux deletes it.
- * 5. `cascade`: the claim goes with its namespace, which is a loss. The new tree still has the
+ * 5. `cascade`: the PVC goes with its namespace, which is a loss. The new tree still has the
  *    namespace, so the loss is also an accident, which verdict.ts refuses.
  *
  * Nothing is deleted here: the functions record a prediction in the draft. The variable `label` is
@@ -310,7 +310,7 @@ export async function forecastUninstall(
   for (const ref of helmDeletableObjects(manifests)) await cascade(draft, ref, cause);
 }
 
-/** Records the claims that a StatefulSet with `whenScaled: Delete` deletes when it changes. */
+/** Records the PVCs that a StatefulSet with `whenScaled: Delete` deletes when it changes. */
 export async function forecastScaleDown(
   draft: FluxDraft,
   by: string,

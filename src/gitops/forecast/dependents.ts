@@ -101,7 +101,7 @@ export async function dataAtRiskInUpgrade(draft: FluxDraft, release: JsonMap): P
   return [...all.values()].filter(isDataKind);
 }
 
-/** The claims of the replicas of a StatefulSet, which scaling it down can delete. */
+/** The PVCs of the replicas of a StatefulSet, which scaling it down can delete. */
 export async function replicaPvcs({ live }: FluxDraft, statefulSet: JsonMap): Promise<JsonMap[]> {
   return (await live.list(PVC_KIND, "metadata")).filter((claim) => {
     const { namespace, name } = kubeKey(claim);
@@ -109,7 +109,7 @@ export async function replicaPvcs({ live }: FluxDraft, statefulSet: JsonMap): Pr
   });
 }
 
-// Owners. An operator's custom resource can own a StatefulSet, which owns its claims if it has
+// Owners. An operator's custom resource can own a StatefulSet, which owns its PVCs if it has
 // `whenDeleted: Delete`. Kubernetes deletes an object when it has deleted all of its owners.
 
 /**
@@ -148,7 +148,7 @@ async function chainsOfOwners(draft: FluxDraft): Promise<JsonMap[]> {
   const all = new Set(lists.flatMap((list) => list ?? []));
   // The loop also visits what it adds.
   for (const one of all) {
-    // Every restart of its pod deletes such a claim, so the workload holds no data in it.
+    // Every restart of its pod deletes such a PVC, so the workload holds no data in it.
     if (isEphemeralPvc(one)) continue;
     for (const owner of ownersOf(one)) {
       const found = await draft.lookUp(owner, "metadata");

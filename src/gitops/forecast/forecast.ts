@@ -8,10 +8,10 @@
  * 2. deletions.ts finds `data` in the inventory of its Kustomization, but not in the new build. So
  *    Flux will prune it. accidents.ts finds that `web` still mounts it.
  * 3. applications.ts sends `web` to the API server as a dry run, and records the new image.
- * 4. deadEnds.ts looks for references to missing objects, and renames/ for a new claim that is to
- *    get the data. terminating.ts looks for deleted claims that go with the pod of `web`, and
+ * 4. deadEnds.ts looks for references to missing objects, and renames/ for a new PVC that is to
+ *    get the data. terminating.ts looks for deleted PVCs that go with the pod of `web`, and
  *    encryptedFiles.ts for files that Flux cannot decrypt.
- * 5. retention.ts tells whether the volume of `data` outlives the claim.
+ * 5. retention.ts tells whether the volume of `data` outlives the PVC.
  * 6. verdict.ts writes the plan, and refuses the commit because of the accident.
  *
  * All steps write to one `FluxDraft`. In this folder, `label` is NAMESPACE/NAME of a Kustomization.
@@ -48,7 +48,7 @@ import {
 import { LiveCluster } from "./live";
 import { reviewOpenRenames } from "../../pvcs/gitops/renames/open";
 import { forecastRenames } from "../../pvcs/gitops/renames/renames";
-import type { OwedClaims } from "../../pvcs/gitops/renames/renames";
+import type { OwedPvcs } from "../../pvcs/gitops/renames/renames";
 import { judgeLosses } from "../../pvcs/gitops/retention";
 import { forecastTerminatingPvcs } from "./terminating";
 import {
@@ -165,7 +165,7 @@ export async function forecastWithoutCommit(
   return { ...withRenames(plan, open, secretMaskOfTree(reading.tree)), warnings: [] };
 }
 
-async function readOwedClaims(live: LiveCluster, { tree }: FluxTreeReading): Promise<OwedClaims> {
+async function readOwedClaims(live: LiveCluster, { tree }: FluxTreeReading): Promise<OwedPvcs> {
   const records = await listOwedData(live.objects);
   return { records, open: await reviewOpenRenames(records, tree) };
 }

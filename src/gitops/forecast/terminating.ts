@@ -5,8 +5,8 @@
  * app goes on working. A later commit raises the app's image, so the pod ends, and the PVC goes.
  * The commit deletes nothing, but it loses data.
  */
-import { keepDeletedClaimRemedy } from "../../pvcs/clients/deletedPvcs";
-import { holdsClaim, isHolderPod } from "../../pvcs/clients/heldPvcs";
+import { keepDeletedPvcRemedy } from "../../pvcs/clients/deletedPvcs";
+import { holdsPvc, isHolderPod } from "../../pvcs/clients/heldPvcs";
 import { parsePod } from "../../clients/kube/objects";
 import { errorText } from "../../contract/errors";
 import { DOCS } from "../../contract/manual";
@@ -37,7 +37,7 @@ export async function forecastTerminatingPvcs(draft: FluxDraft): Promise<void> {
     const ref = kubeKey(claim);
     draft.warnings.push(
       `${objectLabel(ref)} is Terminating, and goes when its pod ends\n` +
-        `  ${keepDeletedClaimRemedy(labelOf(claim))}`,
+        `  ${keepDeletedPvcRemedy(labelOf(claim))}`,
     );
     const change = await findChangeIn(draft, touched, ref.namespace);
     if (change === undefined || draft.losses.has(idOf(ref))) continue;
@@ -69,9 +69,7 @@ async function listHeldPvcs({ live }: FluxDraft): Promise<JsonMap[]> {
   if (deleted.length === 0) return [];
   const pods = await read(POD_KIND, "whole", "the pods of Terminating PVCs");
   const staying = pods.map(parsePod).filter((pod) => !pod.isTerminating && !isHolderPod(pod));
-  return deleted.filter((claim) =>
-    staying.some((pod) => holdsClaim(pod, { name: labelOf(claim) })),
-  );
+  return deleted.filter((claim) => staying.some((pod) => holdsPvc(pod, { name: labelOf(claim) })));
 }
 
 /** Finds a changed object in the namespace, or a changed release that has objects there. */

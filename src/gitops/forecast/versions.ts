@@ -60,7 +60,7 @@ export interface GitDelivery {
   isFirstPush: boolean;
   /** Pulumi applies the root Kustomization and its variables. */
   managesFlux: boolean;
-  /** `up` makes the volumes of all claims outlive them, before it pushes. Default: false. */
+  /** `up` makes the volumes of all PVCs outlive them, before it pushes. Default: false. */
   retainsVolumes?: boolean | undefined;
 }
 

@@ -7,7 +7,7 @@ import { describeUnreadyWorkload, explainUnreadyApps } from "../../clients/apps/
 import type { UnreadyWorkload } from "../../clients/apps/unready";
 import { ApiFailure } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
-import { compareClaims } from "./compare";
+import { comparePvcs } from "./compare";
 import type { JudgedApp, PlannedEffects } from "./compare";
 import type { RunFinding } from "./finding";
 import type { ClusterSnapshot } from "./snapshot";
@@ -40,7 +40,7 @@ export async function awaitAndCompare(
   const unapplied = await explainUnappliedChanges(api(), changes);
   const unready = await explainUnreadyApps(api(), apps);
   const ofApps = unready.map((one, index) => asFinding(one, apps[index]));
-  const ofClaims = before ? compareClaims(before, after, planned) : [];
+  const ofClaims = before ? comparePvcs(before, after, planned) : [];
   return {
     regressions: [
       ...(await hideSecretNames(api(), ofClaims)),

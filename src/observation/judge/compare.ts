@@ -12,7 +12,7 @@ import { ADD_ON_NAMESPACES } from "../../contract/names";
 import type { RunFinding } from "./finding";
 import type { ClusterSnapshot, VolumeIdentity } from "./snapshot";
 
-export type ClaimChange = "deleted" | "replaced";
+export type PvcChange = "deleted" | "replaced";
 
 /** What the plan of a command has announced. Anything else must be as before. */
 export interface PlannedEffects {
@@ -25,7 +25,7 @@ export interface PlannedEffects {
   /** Each finding fails the command, also an app that was not ready before. */
   requiresHealthySite?: boolean;
   /** Whether the plan has said this of the PVC NAMESPACE/NAME. */
-  isClaimChangePlanned?: (claim: string, change: ClaimChange) => boolean;
+  isClaimChangePlanned?: (claim: string, change: PvcChange) => boolean;
 }
 
 /** The effects of a command that gives volumes to PVCs. Their apps may have been down before. */
@@ -82,7 +82,7 @@ const isManagedWorkload = ({ kind, metadata }: UnreadyApp["object"]): boolean =>
   kind !== "" && kind !== "Pod" && metadata["ownerReferences"] !== undefined;
 
 /** A fault for each PVC that lacks the volume which it had, unless the plan has said so. */
-export function compareClaims(
+export function comparePvcs(
   before: Pick<ClusterSnapshot, "claims">,
   after: ClusterSnapshot,
   { isClaimChangePlanned }: PlannedEffects,

@@ -22,7 +22,7 @@ export function listObjectsOfFluxPlan(
 }
 
 /** Whether Flux deletes, releases or renames the PVC NAMESPACE/NAME. */
-export function isClaimInFluxPlan(flux: FluxPlan | undefined, claim: string): boolean {
+export function isPvcInFluxPlan(flux: FluxPlan | undefined, claim: string): boolean {
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");

@@ -13,13 +13,13 @@ import type { UnreadyApp } from "../../clients/apps/unready";
 import { isConditionTrue } from "../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import {
-  isEphemeralClaim,
+  isScratchPvc,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
-import { RESTORING_CLAIM } from "../../backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../backups/contract/pvcBackups";
 
 /** Nothing replaces a pod without a controller, and its plan has said so. */
 const BARE_POD = /^Pod /;
@@ -55,7 +55,7 @@ export const startSnapshotReads = (objects: ObjectApi) =>
   [
     listAllWorkloads(objects),
     listAllPods(objects),
-    listVolumeClaims(objects),
+    listPvcs(objects),
     listPersistentVolumes(objects),
   ] as const;
 
@@ -103,4 +103,4 @@ export function buildSnapshot([workloads, pods, claims, volumes]: Lists): Cluste
 
 /** The PVC of an ephemeral volume ends with its pod, and an interim one with its restore. */
 const isLasting = (claim: KubePvc): boolean =>
-  !isEphemeralClaim(claim) && !(RESTORING_CLAIM in claim.metadata.annotations);
+  !isScratchPvc(claim) && !(RESTORING_PVC in claim.metadata.annotations);

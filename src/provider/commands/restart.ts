@@ -11,8 +11,8 @@ import type { ObservedMember, WantedMember } from "../../clients/k0s/members";
 import { withKubeErrors } from "../../clients/kube/failure";
 import { ownCommand } from "../../contract/commands";
 import { NOTHING_CONFIRMED } from "../../contract/confirmation";
-import { describeClaimLoss, distinctClaimLosses } from "../../pvcs/contract/deletedPvcs";
-import type { ClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss, distinctPvcLosses } from "../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import * as cluster from "../../contract/resources/k0sCluster";
@@ -61,7 +61,7 @@ export interface RestartPlan {
   /** The steps of the cluster, and the Services that they interrupt. */
   clusterLines: string[];
   /** The PVCs that are being deleted, and go when a restart ends their pod. */
-  claimLosses: ClaimLoss[];
+  claimLosses: PvcLoss[];
 }
 
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
@@ -73,7 +73,7 @@ export async function planRestart(
   const named = resources.filter(
     (one) => isOfType(one, "MicroVm") && names.some((name) => name === one.inputs.name),
   );
-  const losses: ClaimLoss[] = [];
+  const losses: PvcLoss[] = [];
   const noting: ContextMaker = (urn) => collectClaimLosses(contextOf(urn), losses);
   const vms = await Promise.all(named.map((one) => checkVm(noting, resources, one)));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
@@ -89,12 +89,12 @@ export async function planRestart(
   return {
     stages: [...first, ...stagesOf(plan, members)],
     clusterLines: [...describeRolloutPlan(plan), ...outages],
-    claimLosses: distinctClaimLosses(losses),
+    claimLosses: distinctPvcLosses(losses),
   };
 }
 
 /** Adds the losses that a check reports to `losses`. The plan shows them instead of a warning. */
-function collectClaimLosses(context: Context, losses: ClaimLoss[]): Context {
+function collectClaimLosses(context: Context, losses: PvcLoss[]): Context {
   const log: Context["log"] = {
     ...context.log,
     notice(notice) {
@@ -102,7 +102,7 @@ function collectClaimLosses(context: Context, losses: ClaimLoss[]): Context {
       context.log.notice(notice);
     },
     warning(urn, text) {
-      const isLoss = losses.some((loss) => text.startsWith(describeClaimLoss(loss)));
+      const isLoss = losses.some((loss) => text.startsWith(describePvcLoss(loss)));
       if (!isLoss) context.log.warning(urn, text);
     },
   };

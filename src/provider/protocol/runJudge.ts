@@ -19,7 +19,7 @@ import { parsePod } from "../../clients/kube/objects";
 import { listPersistentVolumes } from "../../clients/kube/volumes";
 import { exportMarkedText, ownCommand } from "../../contract/commands";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { giteaClaimOfSeed } from "../../pvcs/observation/giteaSeed";
+import { giteaPvcOfSeed } from "../../pvcs/observation/giteaSeed";
 import { isWorker } from "../../contract/names";
 import { capList } from "../../contract/plural";
 import { judgeRequestSchema } from "../../contract/runJudge";
@@ -31,7 +31,7 @@ import type { Baseline } from "../../observation/judge/baseline";
 import type { PlannedEffects } from "../../observation/judge/compare";
 import {
   TYPES_THAT_REMOVE_APPS,
-  isClaimInFluxPlan,
+  isPvcInFluxPlan,
   listObjectsOfFluxPlan,
 } from "../../observation/judge/effects";
 import type { RunFinding } from "../../observation/judge/finding";
@@ -93,7 +93,7 @@ export class RunJudge {
   /** Runs a creation or an update. */
   async change<T>(urn: string, inputs: WireMap, work: () => Promise<T>): Promise<T> {
     this.changedTypes.add(typeIn(urn));
-    this.giteaClaim ??= giteaClaimOfSeed(urn, revealSecrets(inputs));
+    this.giteaClaim ??= giteaPvcOfSeed(urn, revealSecrets(inputs));
     await this.takeBaseline();
     return work().catch((error: unknown) => {
       this.hasFailed = true;
@@ -167,7 +167,7 @@ export class RunJudge {
         TYPES_THAT_REMOVE_APPS.some((type) => changedTypes.has(type)),
       downWithNode: await repeatAfterErrors(() => this.listStoppedApps(before), 0, this.signal),
       isClaimChangePlanned: (claim) =>
-        mayRemove || claim === giteaClaim || isClaimInFluxPlan(flux, claim),
+        mayRemove || claim === giteaClaim || isPvcInFluxPlan(flux, claim),
     };
   }
 

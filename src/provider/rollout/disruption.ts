@@ -26,7 +26,7 @@ import {
   uncordonNode,
   uncordonEvenIfCancelled,
 } from "./drain";
-import { requireConfirmedClaimLosses, requirePodsMayEnd } from "./endingPods";
+import { requireConfirmedPvcLosses, requirePodsMayEnd } from "./endingPods";
 import type { ConfirmedCall, NodeShutdown } from "./endingPods";
 import { gateAll } from "./gate";
 import type { MemberToDisrupt, GroupGateOptions, MemberAccess } from "./gate";
@@ -124,7 +124,7 @@ export async function disruptMembers<T>(
     }
     // A drain takes minutes, in which other members can fail.
     if (nodes.length > 0) await gateAll({ ...gated, attempts: DRAINED_ATTEMPTS }, action);
-    if (nodes.length > 0) await requireConfirmedClaimLosses(call, await api(call), shutdown);
+    if (nodes.length > 0) await requireConfirmedPvcLosses(call, await api(call), shutdown);
     const result = await change(() => requireOpen(gated, action)).catch((error: unknown) => {
       staysCordoned = call.signal.aborted;
       throw error;
@@ -230,7 +230,7 @@ export async function drainCordonedNodes(
       targets,
       isLeaving,
       beforeEvictions: async () =>
-        requireConfirmedClaimLosses(call, await cluster.api(call), shutdown),
+        requireConfirmedPvcLosses(call, await cluster.api(call), shutdown),
       retryMs: pollMs,
     });
   }

@@ -8,13 +8,13 @@ import { ANSWER_SECONDS } from "../../clients/host/guest";
 import { warnCall } from "../../clients/host/operation";
 import type { Call } from "../../clients/host/operation";
 import type { KubeApi } from "../../clients/kube/client";
-import { keepDeletedClaimRemedy } from "../../pvcs/clients/deletedPvcs";
-import { describeRetainedClaim, holdsClaim, isHolderPod } from "../../pvcs/clients/heldPvcs";
+import { keepDeletedPvcRemedy } from "../../pvcs/clients/deletedPvcs";
+import { describeRetainedPvc, holdsPvc, isHolderPod } from "../../pvcs/clients/heldPvcs";
 import type { KubeNode, Pod } from "../../clients/kube/objects";
-import { isClaimLossConfirmed } from "../../contract/confirmation";
+import { isPvcLossConfirmed } from "../../contract/confirmation";
 import type { ConfirmedLosses } from "../../contract/confirmation";
-import { describeClaimLoss, distinctClaimLosses } from "../../pvcs/contract/deletedPvcs";
-import type { ClaimLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss, distinctPvcLosses } from "../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
 import { withRemedyBelow } from "../../contract/faults";
 import { list } from "../../contract/plural";
 import type { MemberAccess } from "./gate";
@@ -53,29 +53,29 @@ async function listEndingPods(
 }
 
 /** The PVCs that are being deleted, and that an ending pod holds. */
-export async function findClaimLosses(
-  api: Pick<KubeApi, "listPods" | "listDeletedClaims">,
+export async function findPvcLosses(
+  api: Pick<KubeApi, "listPods" | "listDeletedPvcs">,
   shutdown: NodeShutdown,
-): Promise<ClaimLoss[]> {
-  const deleted = shutdown.nodes.length === 0 ? [] : await api.listDeletedClaims();
+): Promise<PvcLoss[]> {
+  const deleted = shutdown.nodes.length === 0 ? [] : await api.listDeletedPvcs();
   if (deleted.length === 0) return [];
   const losses = shutdown.nodes.map(async (node) => {
     const pods = await listEndingPods(api, shutdown, node);
-    const held = deleted.filter((claim) => pods.some((pod) => holdsClaim(pod, claim)));
+    const held = deleted.filter((claim) => pods.some((pod) => holdsPvc(pod, claim)));
     return held.map((claim) => ({ ...claim, node: node.name }));
   });
-  return distinctClaimLosses((await Promise.all(losses)).flat());
+  return distinctPvcLosses((await Promise.all(losses)).flat());
 }
 
 /** Throws if a PVC would go that the confirmation of the call lacks. */
-export async function requireConfirmedClaimLosses(
+export async function requireConfirmedPvcLosses(
   { confirmation }: ConfirmedCall,
-  api: Pick<KubeApi, "listPods" | "listDeletedClaims">,
+  api: Pick<KubeApi, "listPods" | "listDeletedPvcs">,
   shutdown: NodeShutdown,
 ): Promise<void> {
-  const losses = await findClaimLosses(api, shutdown);
-  const unlisted = losses.filter((one) => !isClaimLossConfirmed(confirmation, one));
-  if (unlisted.length > 0) throw unconfirmedClaimLosses(unlisted);
+  const losses = await findPvcLosses(api, shutdown);
+  const unlisted = losses.filter((one) => !isPvcLossConfirmed(confirmation, one));
+  if (unlisted.length > 0) throw unconfirmedPvcLosses(unlisted);
 }
 
 /**
@@ -88,14 +88,14 @@ export async function keepVolumesOfLostNode(
   node: string,
 ): Promise<void> {
   const held = await api.retainVolumesHeldOn(node);
-  for (const claim of held) warnCall(call, describeRetainedClaim(claim));
+  for (const claim of held) warnCall(call, describeRetainedPvc(claim));
 }
 
-export const unconfirmedClaimLosses = (losses: readonly ClaimLoss[]): UnconfirmedLoss =>
+export const unconfirmedPvcLosses = (losses: readonly PvcLoss[]): UnconfirmedLoss =>
   new UnconfirmedLoss(
-    `${losses.map(describeClaimLoss).join("; ")}. That was not confirmed, so the pod stays`,
+    `${losses.map(describePvcLoss).join("; ")}. That was not confirmed, so the pod stays`,
     [
-      ...losses.map(({ name }) => keepDeletedClaimRemedy(name)),
+      ...losses.map(({ name }) => keepDeletedPvcRemedy(name)),
       "To let it go, delete the pod that uses it. Then repeat the command.",
     ].join("\n  "),
   );
@@ -149,7 +149,7 @@ export async function requirePodsMayEnd(
     const api = await cluster.api(within(call, ANSWER_SECONDS));
     const [findings] = await Promise.all([
       findReplacementObstacles(api, shutdown),
-      requireConfirmedClaimLosses(call, api, shutdown),
+      requireConfirmedPvcLosses(call, api, shutdown),
     ]);
     const blocking = findings.filter(({ weight }) => weight !== "warning");
     if (blocking.length === 0) return findings;

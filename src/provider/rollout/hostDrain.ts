@@ -11,7 +11,7 @@ import { announceAgain, moveServiceAddresses } from "./announcements";
 import { hasLostClusterLock } from "./clusterLock";
 import { drainCordonedNodes } from "./disruption";
 import type { DisruptedMember } from "./disruption";
-import { requireConfirmedClaimLosses, requirePodsMayEnd } from "./endingPods";
+import { requireConfirmedPvcLosses, requirePodsMayEnd } from "./endingPods";
 import { gateAll } from "./gate";
 import type { MemberNames, MemberAccess } from "./gate";
 import type { EtcdMember, KubeNode } from "../../clients/kube/objects";
@@ -62,7 +62,7 @@ export async function drainHost(wanted: HostDrain): Promise<string[]> {
     await moveServiceAddresses(call, await cluster.api(call), ready);
     // Another member may have failed meanwhile.
     await allowed();
-    await requireConfirmedClaimLosses(call, await cluster.api(call), { nodes: ready });
+    await requireConfirmedPvcLosses(call, await cluster.api(call), { nodes: ready });
     await mark(wanted, undrained, null);
   } catch (error) {
     if (hasLostClusterLock(call)) throw error;

@@ -10,7 +10,7 @@ import { z } from "zod";
 import { ONE_PAGE, isConditionTrue } from "../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 
-export interface DataCopies {
+export interface DataReplicas {
   /** Whether the data outlives any one hypervisor. `degraded`: Ceph lacks some of its copies. */
   copy: "yes" | "no" | "degraded" | "unknown";
   /** The hypervisors whose loss is known to lose the data. */
@@ -69,7 +69,7 @@ const health = z.object({
   ceph: z.object({ details: z.record(z.string(), z.unknown()).default({}) }),
 });
 
-const UNKNOWN: DataCopies = { copy: "unknown", lostWith: [] };
+const UNKNOWN: DataReplicas = { copy: "unknown", lostWith: [] };
 
 /** Gets the name of a node. */
 type HypervisorOf = (node: string) => string | undefined;
@@ -87,7 +87,7 @@ export function assessCephPool(
   namespace: string,
   name: string,
   hypervisorOf: HypervisorOf,
-): DataCopies {
+): DataReplicas {
   const replicas = assessReplicas(ceph, namespace, name, hypervisorOf);
   const hosts = cephMonitorNodes(ceph, namespace).map(hypervisorOf);
   const isVital = (host: string): boolean =>
@@ -106,7 +106,7 @@ function assessReplicas(
   namespace: string,
   name: string,
   hypervisorOf: HypervisorOf,
-): DataCopies {
+): DataReplicas {
   const isOwn = ({ metadata }: KubeObject): boolean => metadata.namespace === namespace;
   const found = ceph.pools.filter(isOwn).find(({ metadata }) => metadata.name === name);
   const pool = appliedPool.safeParse(found).data?.spec;
@@ -135,7 +135,7 @@ function assessReplicas(
 function judgeHealth(
   cluster: KubeObject | undefined,
   osds: readonly KubeObject[],
-): DataCopies["copy"] {
+): DataReplicas["copy"] {
   const checks = health.safeParse(cluster?.status).data?.ceph.details;
   // Without a manager, Ceph has no news of its placement groups.
   if (!checks || osds.length === 0 || "error" in checks || "MGR_DOWN" in checks) return "unknown";

@@ -6,6 +6,6 @@ import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 
 /** The way to keep the data of a PVC that is being deleted. `claim`: NAMESPACE/NAME. */
-export const keepDeletedClaimRemedy = (claim: string): string =>
+export const keepDeletedPvcRemedy = (claim: string): string =>
   `To keep its data, run: ${ownCommand(`reattach ${claim}`)} ` +
   `(see ${DOCS}/recovery.md#a-pvc-that-is-being-deleted)`;

@@ -2,10 +2,10 @@
  * Finds the PVCs that a directory without a volume may belong to. No file on the worker names the
  * PVC, so the result is a hint for the user, and never decides about data.
  */
-import { CLAIM_DATA_SINCE, RESTORING_CLAIM } from "../../backups/contract/pvcBackups";
+import { PVC_DATA_SINCE, RESTORING_PVC } from "../../backups/contract/pvcBackups";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 import { podsApiPath } from "../../clients/kube/podPaths";
-import { listPersistentVolumes, listVolumeClaims, mountedClaims, pvcTitle } from "../../clients/kube/volumes";
+import { listPersistentVolumes, listPvcs, mountedPvcs, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
 import type { VolumeDirectory } from "./directories";
 
@@ -13,14 +13,14 @@ import type { VolumeDirectory } from "./directories";
 const OVERLAP_MS = 600_000;
 
 /** Adds `likelyClaims`. Without a directory, it sends no request. */
-export async function withLikelyClaims(
+export async function withLikelyPvcs(
   objects: ObjectApi,
   directories: readonly VolumeDirectory[],
 ): Promise<VolumeDirectory[]> {
   if (directories.length === 0) return [];
   const namespaces = new Set(directories.flatMap(({ pod }) => pod?.split("/", 1) ?? []));
   const [claims, volumes, pods] = await Promise.all([
-    listVolumeClaims(objects),
+    listPvcs(objects),
     listPersistentVolumes(objects),
     Promise.all([...namespaces].map((namespace) => objects.list(podsApiPath(namespace)))),
   ]);
@@ -33,10 +33,10 @@ export async function withLikelyClaims(
 
 /** Whether the PVC has no volume yet, or a local one whose data nobody has chosen. */
 function mayLackItsDirectory(claim: KubePvc, volumes: readonly PersistentVolume[]): boolean {
-  if (RESTORING_CLAIM in claim.metadata.annotations) return false;
+  if (RESTORING_PVC in claim.metadata.annotations) return false;
   const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
   if (volume === undefined) return true;
-  return volume.spec.csi === undefined && !(CLAIM_DATA_SINCE in volume.metadata.annotations);
+  return volume.spec.csi === undefined && !(PVC_DATA_SINCE in volume.metadata.annotations);
 }
 
 /** The PVCs of the pod's successor. Without one, those that were made after the last write. */
@@ -52,7 +52,7 @@ function chooseClaims(
   const mounted = pods
     .filter(({ metadata }) => metadata.namespace === namespace)
     .filter(({ metadata }) => withoutRandomSuffix(metadata.name) === withoutRandomSuffix(name))
-    .flatMap(mountedClaims);
+    .flatMap(mountedPvcs);
   const ofSuccessor = near.filter(({ metadata }) => mounted.includes(metadata.name));
   if (ofSuccessor.length > 0) return ofSuccessor;
   const since = lastWrite === undefined ? 0 : Date.parse(lastWrite) - OVERLAP_MS;

@@ -6,16 +6,16 @@
  */
 import { HOLDER_LABEL } from "../../backups/contract/backups";
 import { ownCommand } from "../../contract/commands";
-import type { DeletedClaim } from "../contract/deletedPvcs";
+import type { DeletedPvc } from "../contract/deletedPvcs";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import type { Pod } from "../../clients/kube/objects";
 import { setRetainPolicy } from "./retain";
-import { getPersistentVolume, listDeletedClaims, pvcTitle } from "../../clients/kube/volumes";
+import { getPersistentVolume, listDeletedPvcs, pvcTitle } from "../../clients/kube/volumes";
 
 /** Whether the pod only has a volume mounted for a backup or a restore. It is no app's pod. */
 export const isHolderPod = ({ labels }: Pick<Pod, "labels">): boolean => HOLDER_LABEL in labels;
 
-export interface HoldableClaim {
+export interface HoldablePvc {
   /** NAMESPACE/NAME. */
   name: string;
   /**
@@ -30,7 +30,7 @@ export interface HoldableClaim {
  * protection controller decides. A pod without a node does not. A pod that has finished, is ending
  * or is on a lost node does, until its object is gone. Pure.
  */
-export function holdsClaim(pod: Pod, claim: HoldableClaim): boolean {
+export function holdsPvc(pod: Pod, claim: HoldablePvc): boolean {
   const { namespace, node = "", claims = [], ephemeralClaims = [] } = pod;
   const used = claim.owner === pod.uid ? [...claims, ...ephemeralClaims] : claims;
   return node !== "" && used.some((name) => pvcTitle({ namespace, name }) === claim.name);
@@ -40,10 +40,10 @@ export function holdsClaim(pod: Pod, claim: HoldableClaim): boolean {
 export async function retainHeldVolumes(
   objects: ObjectApi,
   pods: readonly Pod[],
-): Promise<DeletedClaim[]> {
+): Promise<DeletedPvc[]> {
   if (pods.every(({ claims }) => claims === undefined)) return [];
-  const deleted = await listDeletedClaims(objects);
-  const held = deleted.filter((claim) => pods.some((pod) => holdsClaim(pod, claim)));
+  const deleted = await listDeletedPvcs(objects);
+  const held = deleted.filter((claim) => pods.some((pod) => holdsPvc(pod, claim)));
   for (const claim of held.filter(({ isErased }) => isErased)) {
     const volume = await getPersistentVolume(objects, claim.volume);
     if (volume !== undefined) await setRetainPolicy(objects, volume);
@@ -51,6 +51,6 @@ export async function retainHeldVolumes(
   return held.map((claim) => ({ ...claim, isErased: false }));
 }
 
-export const describeRetainedClaim = ({ name, volume }: DeletedClaim): string =>
+export const describeRetainedPvc = ({ name, volume }: DeletedPvc): string =>
   `The PVC ${name} is being deleted, and goes with its pod. Its volume is retained. ` +
   `To give it back: ${ownCommand(`reattach ${volume}`)}`;

@@ -1,6 +1,6 @@
 /**
  * Finds out whether local volumes still have their data. Kubernetes does not know: if a worker is
- * created again with an empty disk, its claims stay Bound to directories that do not exist.
+ * created again with an empty disk, its PVCs stay Bound to directories that do not exist.
  */
 import type { ClosedHostReason } from "../../base/configSchema";
 import type { Reading } from "../../base/reading";
@@ -37,7 +37,7 @@ export interface WorkerDisks {
   members: ClusterConfig["members"];
   /** By the name of the node. */
   nodes: ReadonlyMap<string, { labels: KubeLabels }>;
-  /** If present, a guest is asked only for these claims, each as NAMESPACE/NAME. */
+  /** If present, a guest is asked only for these PVCs, each as NAMESPACE/NAME. */
   suspects?: ReadonlySet<string> | undefined;
   closed(host: string): ClosedHostReason | undefined;
   /** Path -> whether it exists in the guest. Omits what could not be read. */

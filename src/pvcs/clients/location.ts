@@ -1,7 +1,12 @@
-/** Finds where the data of each bound claim is, and which hypervisor takes it along if it fails. */
+/** Finds where the data of each bound PVC is, and which hypervisor takes it along if it fails. */
 import { requireRead } from "../../base/reading";
 import type { ObjectApi, KubeObject } from "../../clients/kube/objectClient";
-import { allowsNode, isVolumeBound, listPersistentVolumes, pvcTitle } from "../../clients/kube/volumes";
+import {
+  allowsNode,
+  isVolumeBound,
+  listPersistentVolumes,
+  pvcTitle,
+} from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import {
   assessCephPool,
@@ -10,11 +15,11 @@ import {
   pinnedNodeName,
   readCephObjects,
 } from "./cephReplicas";
-import type { DataCopies } from "./cephReplicas";
+import type { DataReplicas } from "./cephReplicas";
 import { UNKNOWN_VOLUME_DATA, observeLocalData } from "./localData";
 import type { VolumeData, WorkerDisks } from "./localData";
 
-export interface ClaimStatus extends DataCopies, VolumeData {
+export interface PvcStatus extends DataReplicas, VolumeData {
   /** NAMESPACE/NAME. */
   claim: string;
   /** As Kubernetes states it: `10Gi`. */
@@ -25,7 +30,7 @@ export interface ClaimStatus extends DataCopies, VolumeData {
   place: string;
 }
 
-export interface ClaimSurroundings extends WorkerDisks {
+export interface PvcSurroundings extends WorkerDisks {
   /** Those of the whole cluster. Rook runs each OSD as one. Without them, Ceph is not read. */
   workloads: readonly KubeObject[] | undefined;
 }
@@ -34,14 +39,14 @@ export const isOnRbd = ({ spec }: PersistentVolume): boolean =>
   spec.csi?.driver.endsWith("rbd.csi.ceph.com") === true;
 
 /**
- * Lists the bound claims by name. That takes one request, two more with Ceph, and one script on
+ * Lists the bound PVCs by name. That takes one request, two more with Ceph, and one script on
  * each worker that has local volumes. A missing directory takes one more request.
  */
-export async function locateClaims(
+export async function locatePvcs(
   objects: ObjectApi,
-  surroundings: ClaimSurroundings,
+  surroundings: PvcSurroundings,
   tryRead = requireRead,
-): Promise<ClaimStatus[]> {
+): Promise<PvcStatus[]> {
   const { members, nodes, workloads } = surroundings;
   const bound = (await listPersistentVolumes(objects)).filter(isVolumeBound);
   const ceph =
@@ -53,7 +58,7 @@ export async function locateClaims(
     Object.entries(members).map(([name, { hostName = name, host }]) => [hostName, { name, host }]),
   );
 
-  const locate = (volume: PersistentVolume): Omit<ClaimStatus, "claim" | "size" | "data"> => {
+  const locate = (volume: PersistentVolume): Omit<PvcStatus, "claim" | "size" | "data"> => {
     const { csi, nodeAffinity, storageClassName } = volume.spec;
     if (ceph !== undefined && isOnRbd(volume)) {
       const { clusterID: namespace = "", pool = "", dataPool = pool } = csi?.volumeAttributes ?? {};
@@ -71,7 +76,7 @@ export async function locateClaims(
     return { storage: "other", place, copy: "unknown", lostWith: [] };
   };
 
-  const cephData = ({ spec }: PersistentVolume, { lostWith }: DataCopies): VolumeData => {
+  const cephData = ({ spec }: PersistentVolume, { lostWith }: DataReplicas): VolumeData => {
     const hostOf = (node: string): string => vms.get(node)?.host ?? "";
     const isForgotten = (node: string): boolean =>
       vms.has(node) && surroundings.closed(hostOf(node)) === "forgotten";

@@ -1,14 +1,14 @@
-/** Gives the volumes of claims the reclaim policy Retain. */
+/** Gives the volumes of PVCs the reclaim policy Retain. */
 import { FORMER_RECLAIM_LABEL, isToRetain } from "../contract/retention";
 import { ifNotFound } from "../../clients/kube/failure";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import {
-  claimLifetime,
+  lifetimeOfPvc,
   pvcTitle,
-  isEphemeralClaim,
+  isScratchPvc,
   isVolumeReleased,
   hasRetainPolicy,
-  listVolumeClaims,
+  listPvcs,
   listPersistentVolumes,
   patchObject,
   pvApiPath,
@@ -16,15 +16,15 @@ import {
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
 
 export interface Coverage {
-  /** The volumes that would be erased with their claim, although nobody wants that. */
+  /** The volumes that would be erased with their PVC, although nobody wants that. */
   uncovered: PersistentVolume[];
-  /** The UIDs of the claims that end with their pod or job. */
+  /** The UIDs of the PVCs that end with their pod or job. */
   ephemeral: string[];
 }
 
 /**
- * Finds the volumes to retain. Only its claim shows whether a volume is ephemeral. So this lists
- * the claims too, unless each volume is retained already or has one of the `known` claims.
+ * Finds the volumes to retain. Only its PVC shows whether a volume is ephemeral. So this lists
+ * the PVCs too, unless each volume is retained already or has one of the `known` claims.
  */
 export async function readCoverage(
   objects: ObjectApi,
@@ -33,24 +33,24 @@ export async function readCoverage(
   const volumes = (await listPersistentVolumes(objects)).filter(endsWithClaim);
   const uids = volumes.map(({ spec }) => spec.claimRef.uid).sort();
   if (uids.every((uid) => known.includes(uid))) return { uncovered: [], ephemeral: uids };
-  return coverageOf(volumes, await listVolumeClaims(objects));
+  return coverageOf(volumes, await listPvcs(objects));
 }
 
 const endsWithClaim = (volume: PersistentVolume): boolean =>
   volume.spec.claimRef.uid !== "" && !isVolumeReleased(volume) && !hasRetainPolicy(volume);
 
-/** Finds the volumes that would be erased with their claims, and the ephemeral claims. Pure. */
+/** Finds the volumes that would be erased with their PVCs, and the ephemeral claims. Pure. */
 export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc[]): Coverage {
   const byUid = new Map(claims.map((claim) => [claim.metadata.uid, claim]));
   const coverage: Coverage = { uncovered: [], ephemeral: [] };
   for (const volume of volumes.filter(endsWithClaim)) {
     const claim = byUid.get(volume.spec.claimRef.uid);
-    // The claim was deleted a moment ago, or it has got another volume.
+    // The PVC was deleted a moment ago, or it has got another volume.
     if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
       continue;
-    if (isEphemeralClaim(claim)) coverage.ephemeral.push(claim.metadata.uid);
+    if (isScratchPvc(claim)) coverage.ephemeral.push(claim.metadata.uid);
     const { annotations } = claim.metadata;
-    if (isToRetain(volume.metadata.labels, { ...claimLifetime(claim), annotations })) {
+    if (isToRetain(volume.metadata.labels, { ...lifetimeOfPvc(claim), annotations })) {
       coverage.uncovered.push(volume);
     }
   }
@@ -58,7 +58,7 @@ export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc
   return coverage;
 }
 
-export const pvClaimNames = (volumes: readonly PersistentVolume[]): string[] =>
+export const pvPvcNames = (volumes: readonly PersistentVolume[]): string[] =>
   volumes.map(({ spec }) => pvcTitle(spec.claimRef)).sort();
 
 /** Retains the volumes that are uncovered. Returns what it found before. */

@@ -11,8 +11,8 @@ import type { OwedData } from "../contract/owedData";
 import { list, plural } from "../../contract/plural";
 import { listPodsToEnd } from "./placement";
 import { findVolumeToKeep, giveUpOwedData, settleOwedData } from "./settle";
-import type { SettleDialog, SettledClaim } from "./settle";
-import type { ClaimWorkWithHosts } from "./work";
+import type { SettleDialog, SettledPvc } from "./settle";
+import type { PvcWorkWithHosts } from "./work";
 
 /** What a command does to one namespace. */
 export interface NamespaceChange {
@@ -26,7 +26,7 @@ export interface NamespaceChange {
 }
 
 export async function planNamespaceChange(
-  { objects }: ClaimWorkWithHosts,
+  { objects }: PvcWorkWithHosts,
   namespace: string,
   owed: NamespaceChange["owed"],
 ): Promise<NamespaceChange> {
@@ -74,15 +74,15 @@ export const describeNamespaceChange = ({ continued, pods }: NamespaceChange): s
 
 /** After a failure, an app that has run before gets its volumes back. Any other waits on. */
 export async function changeNamespace(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   { namespace, owed, pods, isNew }: NamespaceChange,
   confirmLosses: SettleDialog["confirmLosses"],
-): Promise<SettledClaim[]> {
+): Promise<SettledPvc[]> {
   await oweData(
     work,
     owed.map((one) => ({ ...one, together: owed.length })),
   );
-  let settled: SettledClaim[];
+  let settled: SettledPvc[];
   try {
     const listedPods = pods.map(({ uid }) => uid);
     settled = await settleOwedData(work, namespace, { listedPods, confirmLosses });
@@ -105,7 +105,7 @@ export async function changeNamespace(
   return settled;
 }
 
-async function undo(work: ClaimWorkWithHosts, records: readonly OwedRecord[]): Promise<boolean> {
+async function undo(work: PvcWorkWithHosts, records: readonly OwedRecord[]): Promise<boolean> {
   for (const record of records) {
     if ((await findVolumeToKeep(work, record)) === undefined) return false;
   }

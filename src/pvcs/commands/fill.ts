@@ -21,21 +21,16 @@ import { DOCS } from "../../contract/manual";
 import type { DataSource } from "../contract/owedData";
 import { askBackupAgent } from "../../backups/observation/agent";
 import { findBackupById } from "../../backups/commands/pvcs/bucket";
-import {
-  discardInterim,
-  ensureInterim,
-  interimName,
-  requireInterimVolume,
-} from "./interim";
+import { discardInterim, ensureInterim, interimName, requireInterimVolume } from "./interim";
 import { placeRestoringPod } from "./placement";
 import { requireBucket } from "./work";
-import type { ClaimWork } from "./work";
+import type { PvcWork } from "./work";
 
 const DAMAGED_INDEX = /<index\/\w+>|Unknown blob|not found in repository/;
 
 /** Restores the backup into a new volume, and notes that in the record. The holder stays. */
 export async function fillFromBackup(
-  work: ClaimWork,
+  work: PvcWork,
   record: OwedRecord,
   { snapshot: id }: Extract<DataSource, { kind: "backup" }>,
   confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>,
@@ -69,7 +64,7 @@ export async function fillFromBackup(
 }
 
 /** Returns its node. The scheduler assigns one only after the volume exists. */
-async function awaitHolder(work: ClaimWork, record: OwedRecord, interim: KubePvc): Promise<string> {
+async function awaitHolder(work: PvcWork, record: OwedRecord, interim: KubePvc): Promise<string> {
   const { claim } = record;
   const { objects, call } = work;
   const { namespace, name } = interim.metadata;
@@ -95,11 +90,7 @@ async function awaitHolder(work: ClaimWork, record: OwedRecord, interim: KubePvc
 }
 
 /** A volume that lacks the room is deleted, so that the other apps of its worker have that. */
-async function explainFailedFill(
-  work: ClaimWork,
-  claim: PvcName,
-  error: unknown,
-): Promise<unknown> {
+async function explainFailedFill(work: PvcWork, claim: PvcName, error: unknown): Promise<unknown> {
   if (!(error instanceof ProviderError)) return error;
   if (error.reason === "no-room") {
     await discardInterim(work, claim);

@@ -3,15 +3,15 @@
  * It needs no recovery, because `up` pushes the repository again. A PVC of the same
  * name in another namespace is an ordinary one.
  */
-import { giteaClaimOfSeed } from "../observation/giteaSeed";
+import { giteaPvcOfSeed } from "../observation/giteaSeed";
 import { giteaReleaseInSite } from "../site/giteaPvc";
 import type { SiteModel } from "../../site/model";
 import type { StackState } from "../../commands/stack/state";
 
 type Site = Pick<SiteModel, "gitOps">;
 
-export const giteaClaimInState = ({ resources }: StackState): string | undefined =>
-  resources.map(({ urn, inputs }) => giteaClaimOfSeed(urn, inputs)).find(Boolean);
+export const giteaPvcInState = ({ resources }: StackState): string | undefined =>
+  resources.map(({ urn, inputs }) => giteaPvcOfSeed(urn, inputs)).find(Boolean);
 
 /** What a Deployment adds to the names of its pods. Kubernetes leaves out vowels, 0, 1 and 3. */
 const POD_SUFFIX = /^[bcdfghj-np-tv-xz24-9]{1,10}-[bcdfghj-np-tv-xz24-9]{5}$/;

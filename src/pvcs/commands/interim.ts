@@ -6,7 +6,7 @@ import type { ObjectApi } from "../../clients/kube/objectClient";
 import { podApiPath } from "../../clients/kube/podPaths";
 import {
   PV_API,
-  claimsApiPath,
+  pvcsApiPath,
   getPersistentVolume,
   getPvc,
   isProvisionedName,
@@ -19,9 +19,9 @@ import {
 import type { KubePvc, PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import type { OwedRecord, OwedWork } from "../clients/owed/records";
 import { repeatRounds } from "../clients/owed/rounds";
-import { readOwedClaim } from "../clients/owed/savedPvc";
+import { readOwedPvc } from "../clients/owed/savedPvc";
 import { BACKUP_ANNOTATION } from "../../backups/contract/backups";
-import { RESTORING_CLAIM } from "../../backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../backups/contract/pvcBackups";
 
 const INTERIM_NAME = /^restore-[\da-f]{10}$/;
 
@@ -41,10 +41,9 @@ export async function selectInterimVolumes(
 ): Promise<PersistentVolume[]> {
   const derived = new Set(volumes.map(({ spec }) => pvcTitle(interimName(spec.claimRef))));
   const isInterim = async ({ metadata, spec }: PersistentVolume): Promise<boolean> => {
-    if (RESTORING_CLAIM in metadata.annotations || derived.has(pvcTitle(spec.claimRef)))
-      return true;
+    if (RESTORING_PVC in metadata.annotations || derived.has(pvcTitle(spec.claimRef))) return true;
     const claim = objects && (await getPvc(objects, spec.claimRef));
-    return claim !== undefined && RESTORING_CLAIM in claim.metadata.annotations;
+    return claim !== undefined && RESTORING_PVC in claim.metadata.annotations;
   };
   const candidates = volumes.filter(({ spec }) => INTERIM_NAME.test(spec.claimRef.name));
   const verdicts = await Promise.all(candidates.map(isInterim));
@@ -54,7 +53,7 @@ export async function selectInterimVolumes(
 /** Undefined if there is none. Throws if a PVC of the user has its name. */
 async function getInterim(objects: ObjectApi, claim: PvcName): Promise<KubePvc | undefined> {
   const interim = await getPvc(objects, interimName(claim));
-  if (!interim || interim.metadata.annotations[RESTORING_CLAIM] === pvcTitle(claim)) return interim;
+  if (!interim || interim.metadata.annotations[RESTORING_PVC] === pvcTitle(claim)) return interim;
   const what = `no restore has made the PVC ${pvcTitle(interim.metadata)}`;
   throw new ProviderError("foreign", what, "Repeat the command when no PVC has that name.");
 }
@@ -74,10 +73,10 @@ export async function ensureInterim(work: OwedWork, record: OwedRecord): Promise
 async function createInterim({ objects }: OwedWork, record: OwedRecord): Promise<void> {
   const title = pvcTitle(record.claim);
   const interim = interimName(record.claim);
-  const { accessModes, resources, storageClassName } = (await readOwedClaim(objects, record)) ?? {};
-  const annotations = { [RESTORING_CLAIM]: title, [BACKUP_ANNOTATION]: "false" };
+  const { accessModes, resources, storageClassName } = (await readOwedPvc(objects, record)) ?? {};
+  const annotations = { [RESTORING_PVC]: title, [BACKUP_ANNOTATION]: "false" };
   try {
-    await objects.create(claimsApiPath(interim.namespace), {
+    await objects.create(pvcsApiPath(interim.namespace), {
       metadata: { ...interim, annotations },
       spec: { accessModes, resources, storageClassName },
     });

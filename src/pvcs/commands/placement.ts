@@ -1,4 +1,4 @@
-/** Finds the pods of a claim, and a node for its new volume on which they can run. */
+/** Finds the pods of a PVC, and a node for its new volume on which they can run. */
 import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { goneHostRemedy } from "../../base/remedies";
@@ -14,7 +14,7 @@ import {
   allowsNode,
   listPersistentVolumes,
   pvcTitle,
-  mountedClaims,
+  mountedPvcs,
 } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
 import { listPodsHolding } from "../clients/owed/hold";
@@ -39,7 +39,7 @@ export async function listPodsToEnd(
 ): Promise<Pod[]> {
   const pods = (await listPodsHolding(objects, claims)).filter((pod) => !isHolderPod(pod));
   for (const { namespace, name, node = "" } of pods) {
-    // Such a node would never confirm the end of its pod, so the claim could not be made anew.
+    // Such a node would never confirm the end of its pod, so the PVC could not be made anew.
     const found = await objects.get(`/api/v1/nodes/${node}`);
     const ready = found && statusConditions(found).find(({ type }) => type === "Ready");
     if (ready?.status !== "Unknown") continue;
@@ -95,7 +95,7 @@ export async function placeRestoringPod(
   begun: string,
 ): Promise<PodPlacement> {
   const [app, volumes, nodes, owed] = await Promise.all([
-    findAppOfClaim(objects, claim),
+    findAppOfPvc(objects, claim),
     listPersistentVolumes(objects),
     listWorkingNodes(objects),
     listOwedData(objects, claim.namespace),
@@ -147,7 +147,7 @@ function placeOnNode({ metadata: { name, labels } }: KubeObject): NodePlace {
 }
 
 /** Which rule of the app keeps its pod off this node. Undefined if none does. */
-export const findAppObstacle = (spec: AppOfClaim["spec"], node: KubeObject): string | undefined =>
+export const findAppObstacle = (spec: AppOfPvc["spec"], node: KubeObject): string | undefined =>
   whyNoTargetTakes(parsePod({ spec }), [asTargetNode(parseKubeNode(node))], {});
 
 const workload = z.object({
@@ -155,27 +155,27 @@ const workload = z.object({
   volumeClaimTemplates: z.array(z.object({ metadata: z.object({ name: z.string() }) })).default([]),
 });
 
-export interface AppOfClaim {
+export interface AppOfPvc {
   exists: boolean;
   spec: z.infer<typeof podSpec>;
   /** All claims of its pod. */
   claims: string[];
 }
 
-/** The pod that uses the claim. For an app that is scaled to 0, the pod that it would make. */
-export async function findAppOfClaim(objects: ObjectApi, claim: PvcName): Promise<AppOfClaim> {
+/** The pod that uses the PVC. For an app that is scaled to 0, the pod that it would make. */
+export async function findAppOfPvc(objects: ObjectApi, claim: PvcName): Promise<AppOfPvc> {
   const query = { labelSelector: `!${HOLDER_LABEL}` };
   const all = await objects.list(podsApiPath(claim.namespace), query);
-  const pods = all.filter((pod) => mountedClaims(pod).includes(claim.name));
+  const pods = all.filter((pod) => mountedPvcs(pod).includes(claim.name));
   if (pods[0]) {
-    return { exists: true, spec: podSpec.parse(pods[0].spec), claims: pods.flatMap(mountedClaims) };
+    return { exists: true, spec: podSpec.parse(pods[0].spec), claims: pods.flatMap(mountedPvcs) };
   }
   const ordinal = claim.name.split("-").at(-1) ?? "";
   for (const kind of ["deployments", "statefulsets"]) {
     for (const one of await objects.list(`/apis/apps/v1/namespaces/${claim.namespace}/${kind}`)) {
       const { template, volumeClaimTemplates } = workload.parse(one.spec);
       const claims = [
-        ...mountedClaims(template),
+        ...mountedPvcs(template),
         ...volumeClaimTemplates.map(
           ({ metadata }) => `${metadata.name}-${one.metadata.name}-${ordinal}`,
         ),

@@ -1,4 +1,4 @@
-/** The volumes that have outlived their claim: which there are, and which one a name means. */
+/** The volumes that have outlived their PVC: which there are, and which one a name means. */
 import { ProviderError } from "../../base/errors";
 import { withKubeErrors } from "../../clients/kube/failure";
 import type { KubeRequestSender, ObjectApi } from "../../clients/kube/objectClient";
@@ -8,7 +8,7 @@ import {
   isVolumeReleased,
   isPvReserved,
   hasRetainPolicy,
-  listVolumeClaims,
+  listPvcs,
   listPersistentVolumes,
 } from "../../clients/kube/volumes";
 import { FORMER_RECLAIM_LABEL } from "../contract/retention";
@@ -17,7 +17,7 @@ import { PV_REATTACHING, REPLACED_BY } from "../../backups/contract/pvcBackups";
 import { ownCommand } from "../../contract/commands";
 import { apiStoppedError, isApiStopped } from "../../observation/stoppedCluster";
 import type { Context } from "../../provider/lifecycle/resource";
-import { pvClaimNames, coverageOf } from "../clients/retain";
+import { pvPvcNames, coverageOf } from "../clients/retain";
 
 export interface ReleasedVolume {
   name: string;
@@ -30,7 +30,7 @@ export interface ReleasedVolume {
   since: string;
   /** `reserved`: it waits for the next claim of that name. `erasing`: `purge` has begun. */
   state: "released" | "reserved" | "erasing";
-  /** The volume that `reattach` gave to the claim in its place. Absent: none. */
+  /** The volume that `reattach` gave to the PVC in its place. Absent: none. */
   replacedBy?: string;
 }
 
@@ -52,7 +52,7 @@ export async function observeRetention(
 /** Lists released volumes and unprotected claims. Without the key, only those retained earlier. */
 export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<RetentionStatus> {
   const volumes = await listPersistentVolumes(objects);
-  const claims = hasKey ? await listVolumeClaims(objects) : [];
+  const claims = hasKey ? await listPvcs(objects) : [];
   const isListed = (volume: PersistentVolume): boolean =>
     (hasKey && hasRetainPolicy(volume)) || FORMER_RECLAIM_LABEL in volume.metadata.labels;
   const released = volumes.filter(
@@ -62,14 +62,14 @@ export async function readRetention(objects: ObjectApi, hasKey: boolean): Promis
     released: released
       .map(toReleasedVolume)
       .sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
-    uncovered: pvClaimNames(coverageOf(volumes, claims).uncovered),
+    uncovered: pvPvcNames(coverageOf(volumes, claims).uncovered),
   };
 }
 
 export const isVolumeReattaching = ({ metadata }: PersistentVolume): boolean =>
   PV_REATTACHING in metadata.annotations;
 
-/** `reattach` has reserved it, and no claim has it yet. */
+/** `reattach` has reserved it, and no PVC has it yet. */
 export const isReservedByReattach = (volume: PersistentVolume): boolean =>
   isPvReserved(volume) && isVolumeReattaching(volume);
 
@@ -88,7 +88,7 @@ export function toReleasedVolume(volume: PersistentVolume): ReleasedVolume {
   };
 }
 
-/** The volume of this name, or those that have or had the claim NAMESPACE/NAME. */
+/** The volume of this name, or those that have or had the PVC NAMESPACE/NAME. */
 export const pvsNamed = (all: readonly PersistentVolume[], name: string): PersistentVolume[] =>
   all.filter(({ metadata, spec }) => [metadata.name, pvcTitle(spec.claimRef)].includes(name));
 

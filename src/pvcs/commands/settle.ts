@@ -18,10 +18,10 @@ import {
 } from "../../clients/kube/volumes";
 import type { PvcName } from "../../clients/kube/volumes";
 import { handOverOwedData } from "../clients/owed/handOver";
-import { holdOwedClaims } from "../clients/owed/hold";
+import { holdOwedPvcs } from "../clients/owed/hold";
 import { oweData } from "../clients/owed/records";
 import type { OwedRecord } from "../clients/owed/records";
-import { readOwedClaim } from "../clients/owed/savedPvc";
+import { readOwedPvc } from "../clients/owed/savedPvc";
 import { RESTORED_WITHOUT } from "../../backups/contract/pvcBackups";
 import { ownCommand } from "../../contract/commands";
 import { dueVolume } from "../contract/owedData";
@@ -32,7 +32,7 @@ import { describeAttached } from "./reattach/reattach";
 import { fillFromBackup } from "./fill";
 import { discardInterim, releaseInterim } from "./interim";
 import { copyOwedDirectory } from "./workers";
-import type { ClaimWorkWithHosts } from "./work";
+import type { PvcWorkWithHosts } from "./work";
 
 export interface SettleDialog {
   /** The UIDs of the pods without a controller whose end the user has agreed to. */
@@ -50,7 +50,7 @@ export function refuseLosses(claim: PvcName, { lost, cause }: RestoreLosses): ne
   );
 }
 
-export interface SettledClaim {
+export interface SettledPvc {
   /** NAMESPACE/NAME. */
   claim: string;
   source: DataSource;
@@ -65,18 +65,18 @@ export interface SettledClaim {
  * undecided ones. If it throws, all wait on.
  */
 export async function settleOwedData(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   namespace: string,
   dialog: SettleDialog,
-): Promise<SettledClaim[]> {
+): Promise<SettledPvc[]> {
   const { objects } = work;
-  const held = await holdOwedClaims(work, namespace, dialog.listedPods);
+  const held = await holdOwedPvcs(work, namespace, dialog.listedPods);
   const ready: OwedRecord[] = [];
   // A restored volume follows the other volumes of its app, so these come first.
   const isBackup = ({ source }: OwedRecord): number => Number(source.kind === "backup");
   for (const record of held.toSorted((a, b) => isBackup(a) - isBackup(b))) {
     if (record.source.kind === "undecided") continue;
-    const isMade = (await readOwedClaim(objects, record)) !== undefined;
+    const isMade = (await readOwedPvc(objects, record)) !== undefined;
     if (isMade || record.source.kind === "empty") ready.push(await fill(work, record, dialog));
   }
   for (const record of ready) await releaseInterim(work, record);
@@ -95,7 +95,7 @@ export async function settleOwedData(
 
 /** Step 2. */
 async function fill(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   record: OwedRecord,
   { confirmLosses }: SettleDialog,
 ): Promise<OwedRecord> {
@@ -118,7 +118,7 @@ async function fill(
 
 /** The volume that the PVC has, or had when its wait began. Undefined if no worker has its data. */
 export async function findVolumeToKeep(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   { claim, former }: OwedRecord,
 ): Promise<string | undefined> {
   const name = former ?? (await getPvc(work.objects, claim))?.spec.volumeName;
@@ -129,7 +129,7 @@ export async function findVolumeToKeep(
 
 /** Ends the wait of PVCs of one namespace without that data. Returns the volume of each, if any. */
 export async function giveUpOwedData(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   records: readonly OwedRecord[],
 ): Promise<(string | undefined)[]> {
   const volumes = await Promise.all(records.map((one) => findVolumeToKeep(work, one)));
@@ -142,7 +142,7 @@ export async function giveUpOwedData(
     }),
   );
   for (const { claim } of records) await discardInterim(work, claim);
-  const held = await holdOwedClaims(work, records[0]?.claim.namespace ?? "", [], names);
+  const held = await holdOwedPvcs(work, records[0]?.claim.namespace ?? "", [], names);
   const ended = await handOverOwedData(work, held);
   const left = held.find((one) => !ended.includes(one));
   if (left === undefined) return volumes;

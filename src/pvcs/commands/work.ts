@@ -1,4 +1,4 @@
-/** Opens the cluster for backups and restores of claims. */
+/** Opens the cluster for backups and restores of PVCs. */
 import { ProviderError } from "../../base/errors";
 import { readBackupSettings } from "../../backups/clients/installation";
 import type { InstalledBackups } from "../../backups/clients/installation";
@@ -14,11 +14,11 @@ import type { Context } from "../../provider/lifecycle/resource";
 import { withClusterApi } from "./releasedVolumes";
 
 /** A large claim takes days over a slow line. */
-export const CLAIM_WORK_SECONDS = 20 * 24 * 3600;
+export const PVC_WORK_SECONDS = 20 * 24 * 3600;
 const POD_START_MS = 300_000;
 
 /** The API of the cluster, its workers, and the limits and the progress of a command. */
-export interface ClaimWork {
+export interface PvcWork {
   api: KubeRequestSender;
   objects: KubeRestClient;
   agents: BackupAgents;
@@ -28,14 +28,14 @@ export interface ClaimWork {
 }
 
 /** With the hosts, which know whether a volume still has its data. */
-export interface ClaimWorkWithHosts extends ClaimWork {
+export interface PvcWorkWithHosts extends PvcWork {
   call: Context;
   isDataGone: (volume: PersistentVolume) => Promise<boolean>;
 }
 
-export function withClaimWork<T>(
+export function withPvcWork<T>(
   call: Context,
-  use: (work: ClaimWorkWithHosts) => Promise<T>,
+  use: (work: PvcWorkWithHosts) => Promise<T>,
 ): Promise<T> {
   const isDataGone = (volume: PersistentVolume) => isVolumeDataGone(call, volume);
   const agents = openBackupAgents(call);
@@ -45,7 +45,7 @@ export function withClaimWork<T>(
   });
 }
 
-export async function requireBucket({ objects }: ClaimWork): Promise<InstalledBackups> {
+export async function requireBucket({ objects }: PvcWork): Promise<InstalledBackups> {
   const settings = await readBackupSettings(objects);
   if (settings === undefined) throw noBucketError();
   return settings;

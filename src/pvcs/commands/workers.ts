@@ -9,7 +9,7 @@ import type { PvcName } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { isWorker } from "../../contract/names";
 import type { DataSource } from "../contract/owedData";
-import type { ClaimWorkWithHosts } from "./work";
+import type { PvcWorkWithHosts } from "./work";
 
 export type DirectoryCopy = Extract<DataSource, { kind: "copy" }>;
 
@@ -21,7 +21,7 @@ interface NodeDirectory {
 /** The guest of each worker that may be contacted, by its name in Kubernetes. */
 export function listWorkerGuests({
   call: { pool },
-}: ClaimWorkWithHosts): Map<string, GuestDirectory["guest"]> {
+}: PvcWorkWithHosts): Map<string, GuestDirectory["guest"]> {
   return new Map(
     Object.entries(pool.cluster().config.members)
       .filter(([, { role, host }]) => isWorker(role) && pool.closed(host) === undefined)
@@ -33,7 +33,7 @@ export function listWorkerGuests({
 }
 
 export function reachDirectory(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   { node, path }: NodeDirectory,
 ): GuestDirectory {
   const guest = listWorkerGuests(work).get(node);
@@ -50,7 +50,7 @@ export const stagingDirectory = ({ node, of }: DirectoryCopy): NodeDirectory => 
 
 /** The app has been held since the copy began, so a complete one is still current. */
 export async function copyOwedDirectory(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   claim: PvcName,
   copy: DirectoryCopy,
 ): Promise<void> {
@@ -68,7 +68,7 @@ export interface NeededRoom extends NodeDirectory {
 
 /** Counts all needs of a worker against each of its paths, because they usually share one disk. */
 export async function requireRoomOnWorkers(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   needs: readonly NeededRoom[],
   { doing, remedy }: { doing: string; remedy: string },
 ): Promise<void> {

@@ -1,7 +1,7 @@
 /** A PVC that is being deleted, as a loss of the step that ends its pod. Pure. */
 import { z } from "zod";
 
-export const deletedClaimSchema = z.object({
+export const deletedPvcSchema = z.object({
   /** NAMESPACE/NAME. */
   name: z.string(),
   uid: z.string(),
@@ -9,15 +9,15 @@ export const deletedClaimSchema = z.object({
   /** False: the volume is retained. */
   isErased: z.boolean(),
 });
-export type DeletedClaim = z.infer<typeof deletedClaimSchema>;
+export type DeletedPvc = z.infer<typeof deletedPvcSchema>;
 
-export const claimLossSchema = deletedClaimSchema.extend({
+export const pvcLossSchema = deletedPvcSchema.extend({
   /** The node of a pod that holds the PVC. */
   node: z.string(),
 });
-export type ClaimLoss = z.infer<typeof claimLossSchema>;
+export type PvcLoss = z.infer<typeof pvcLossSchema>;
 
-export function describeClaimLoss({ name, volume, isErased, node }: ClaimLoss): string {
+export function describePvcLoss({ name, volume, isErased, node }: PvcLoss): string {
   const fate = isErased ? "is erased" : "stays, but the app starts empty";
   return (
     `the PVC ${name} is being deleted, and goes when its pod on ${node} ends: ` +
@@ -26,7 +26,7 @@ export function describeClaimLoss({ name, volume, isErased, node }: ClaimLoss): 
 }
 
 /** Names each PVC once. Several steps of a plan may end its pods. */
-export const distinctClaimLosses = (all: readonly ClaimLoss[]): ClaimLoss[] =>
+export const distinctPvcLosses = (all: readonly PvcLoss[]): PvcLoss[] =>
   [...new Map(all.map((one) => [one.uid, one])).values()].sort((a, b) =>
     a.name < b.name ? -1 : 1,
   );

@@ -2,10 +2,10 @@
 import { z } from "zod";
 
 /** The default of Gitea's chart. */
-export const DEFAULT_GITEA_CLAIM = "gitea-shared-storage";
+export const DEFAULT_GITEA_PVC = "gitea-shared-storage";
 
 const namedClaim = z.object({ persistence: z.object({ claimName: z.string() }) });
 
 /** The name of the PVC, by the values of the release. */
-export const giteaClaimName = (values: unknown): string =>
-  namedClaim.safeParse(values).data?.persistence.claimName ?? DEFAULT_GITEA_CLAIM;
+export const giteaPvcName = (values: unknown): string =>
+  namedClaim.safeParse(values).data?.persistence.claimName ?? DEFAULT_GITEA_PVC;

@@ -9,12 +9,12 @@ import { renameOriginSchema } from "./renames";
 const fields = z.record(z.string(), z.unknown());
 
 /** What is needed to make a PVC again. */
-export const savedClaimSchema = z.object({
+export const savedPvcSchema = z.object({
   metadata: fields,
   spec: fields,
   managedFields: z.unknown().optional(),
 });
-export type SavedClaim = z.infer<typeof savedClaimSchema>;
+export type SavedPvc = z.infer<typeof savedPvcSchema>;
 
 /** A directory on a worker. Its volume has the directory's name, by which backups know it. */
 const directory = { volume: z.string(), node: z.string(), path: z.string() };
@@ -49,7 +49,7 @@ export const owedDataSchema = z.object({
   /** The volume that the PVC had when the wait began. It is retained. */
   former: z.string().optional(),
   /** A PVC cannot change its volume, so it is deleted, and made again from this. */
-  saved: savedClaimSchema.optional(),
+  saved: savedPvcSchema.optional(),
 });
 export type OwedData = z.infer<typeof owedDataSchema>;
 

@@ -2,7 +2,7 @@
  * Which volumes outlive their PVCs. Pure. The controllers have no Node, so
  * pvcs/scripts/guests/k0s-retain-patch.sh says the same in shell.
  */
-import { RESTORING_CLAIM } from "../../backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../backups/contract/pvcBackups";
 
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
 export const FORMER_RECLAIM_LABEL = "pulumi-microvm/former-policy";
@@ -19,13 +19,13 @@ const RUNS = [
   "tekton.dev/TaskRun",
 ];
 
-export interface ClaimLifetime {
+export interface PvcLifetime {
   className: string;
   owners: readonly { apiVersion: string; kind: string }[];
 }
 
 /** Whether the data of a PVC ends with a job. Kubernetes deletes a PVC with its last owner. */
-export function isScratchData({ className, owners }: ClaimLifetime): boolean {
+export function isScratchData({ className, owners }: PvcLifetime): boolean {
   const kinds = owners.map(
     ({ apiVersion, kind }) => `${apiVersion.replace(/\/?[^/]*$/, "")}/${kind}`,
   );
@@ -41,8 +41,8 @@ type Marks = Readonly<Record<string, unknown>>;
  */
 export const isToRetain = (
   volumeLabels: Marks,
-  claim: ClaimLifetime & { annotations: Marks },
+  claim: PvcLifetime & { annotations: Marks },
 ): boolean =>
   !(FORMER_RECLAIM_LABEL in volumeLabels) &&
-  !(RESTORING_CLAIM in claim.annotations) &&
+  !(RESTORING_PVC in claim.annotations) &&
   !isScratchData(claim);

@@ -1,6 +1,6 @@
 /**
- * Tells whether the data of a deleted claim stays. It does if its volume has the reclaim policy
- * Retain when the claim goes, and neither the volume nor the storage below it is deleted too.
+ * Tells whether the data of a deleted PVC stays. It does if its volume has the reclaim policy
+ * Retain when the PVC goes, and neither the volume nor the storage below it is deleted too.
  *
  * An example: Flux prunes a PersistentVolumeClaim. With Retain, its volume is only released, and
  * can be bound again. If the commit also deletes its CephBlockPool, the data is lost anyway.
@@ -34,7 +34,7 @@ export async function judgeLosses(draft: FluxDraft, delivery: GitDelivery): Prom
 }
 
 /**
- * Decides whether the data of one deleted object survives. Only that of a claim can. With
+ * Decides whether the data of one deleted object survives. Only that of a PVC can. With
  * `cluster.retainVolumes`, `up` sets Retain before it pushes, so that counts too.
  */
 async function retentionOf(
@@ -50,7 +50,7 @@ async function retentionOf(
   const volume = found ?? {};
   const storage = draft.deleted.has(idOf(key)) ? key : deletedStorageOf(draft, volume);
   if (storage !== undefined) return { data: "lost", storage };
-  // A volume that somebody has deleted ends with its claim, whatever its policy is.
+  // A volume that somebody has deleted ends with its PVC, whatever its policy is.
   if (isBound && (found === undefined || isBeingDeleted(volume))) return { data: "lost" };
   // Flux restores the policy of a volume that the tree states.
   const stated = draft.wanted.get(idOf(key)) ?? [];
@@ -60,18 +60,18 @@ async function retentionOf(
   if (!isToRetain(mapAt(volume, "metadata", "labels"), facts)) return { data: "lost" };
   if (delivery.retainsVolumes !== true) return { data: "avoidable" };
   if (!isBound) return { data: "lost" };
-  // With another Git server, the merge deletes the claim, and no `up` comes before it.
+  // With another Git server, the merge deletes the PVC, and no `up` comes before it.
   return { data: delivery.isPushed ? "released" : "avoidable" };
 }
 
-/** Whether the policy Retain keeps the data of a claim. Also true if it has no volume any more. */
-export async function canOutliveClaim(draft: FluxDraft, ref: Ref): Promise<boolean> {
+/** Whether the policy Retain keeps the data of a PVC. Also true if it has no volume any more. */
+export async function canOutlivePvc(draft: FluxDraft, ref: Ref): Promise<boolean> {
   if (textAt(await draft.live.find(ref, "whole"), "spec", "volumeName") === "") return true;
   const { data } = await retentionOf(draft, ref, { isPushed: true, retainsVolumes: true });
   return data === "released";
 }
 
-/** What Kubernetes does with the volume when its claim is deleted: Retain or Delete. */
+/** What Kubernetes does with the volume when its PVC is deleted: Retain or Delete. */
 const policyOf = (volume: JsonMap): string =>
   textAt(volume, "spec", "persistentVolumeReclaimPolicy");
 
@@ -96,7 +96,7 @@ function deletedStorageOf({ losses }: FluxDraft, volume: JsonMap): Ref | undefin
     .find(({ kind, name }) => kind === "CephCluster" || names[kind]?.includes(name));
 }
 
-/** How to keep the data of claims that would be lost. Undefined if nothing would keep any. */
+/** How to keep the data of PVCs that would be lost. Undefined if nothing would keep any. */
 export function adviceOf(losses: readonly JudgedLoss[], delivery: GitDelivery): string | undefined {
   if (!losses.some(({ data }) => data === "avoidable")) return undefined;
   const start = "To keep the volumes of deleted PVCs,";

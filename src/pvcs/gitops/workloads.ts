@@ -1,9 +1,9 @@
 /**
  * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
- * it to find the claims that a commit deletes, and those that are still in use. Pure.
+ * it to find the PVCs that a commit deletes, and those that are still in use. Pure.
  */
 import { isScratchData } from "../contract/retention";
-import type { ClaimLifetime } from "../contract/retention";
+import type { PvcLifetime } from "../contract/retention";
 import { dig, isJsonMap, listAt, textAt } from "../../gitops/tree/json";
 import type { Json, JsonMap } from "../../gitops/tree/json";
 import { kubeKey } from "../../gitops/tree/objects";
@@ -12,7 +12,7 @@ import type { KubeKind } from "../../gitops/forecast/inventory";
 
 export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
-export const pvcLifetime = (claim: JsonMap): ClaimLifetime => ({
+export const pvcLifetime = (claim: JsonMap): PvcLifetime => ({
   className: textAt(claim, "spec", "storageClassName"),
   owners: listAt(claim, "metadata", "ownerReferences").map((owner) => ({
     apiVersion: textAt(owner, "apiVersion"),
@@ -20,10 +20,10 @@ export const pvcLifetime = (claim: JsonMap): ClaimLifetime => ({
   })),
 });
 
-/** Whether the data of the claim ends with its pod or its job. */
+/** Whether the data of the PVC ends with its pod or its job. */
 export const isEphemeralPvc = (claim: JsonMap): boolean => isScratchData(pvcLifetime(claim));
 
-/** Whether the object is a StatefulSet that deletes the claims of the pods that it removes. */
+/** Whether the object is a StatefulSet that deletes the PVCs of the pods that it removes. */
 export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>
   isKind(kubeKey(object), STATEFUL_SET) &&
   textAt(object, "spec", "persistentVolumeClaimRetentionPolicy", "whenScaled") === "Delete";
@@ -32,7 +32,7 @@ export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>
 const MAX_REPLICAS = 10_000;
 
 /**
- * The names of the claims of a StatefulSet's current replicas. `data-db-2` is from the template
+ * The names of the PVCs of a StatefulSet's current replicas. `data-db-2` is from the template
  * `data` of the set `db`, and is in use with three replicas, but not with two.
  */
 export function listPvcsOfReplicas(statefulSet: JsonMap): string[] {
@@ -47,13 +47,13 @@ export function listPvcsOfReplicas(statefulSet: JsonMap): string[] {
 export const isPvcOfReplica = (statefulSet: JsonMap, claim: string): boolean =>
   listPvcsOfReplicas(statefulSet).includes(claim);
 
-/** Whether the pods of a workload, or of a custom resource with a template, mount the claim. */
+/** Whether the pods of a workload, or of a custom resource with a template, mount the PVC. */
 export function mountsPvc(object: JsonMap, claim: string): boolean {
   if (isKind(kubeKey(object), STATEFUL_SET) && isPvcOfReplica(object, claim)) return true;
   return hasEntry(dig(object, "spec"), /^claimName$/, claim);
 }
 
-/** Whether the values of a chart name the claim, as `persistence.existingClaim` does. */
+/** Whether the values of a chart name the PVC, as `persistence.existingClaim` does. */
 export const valuesMountPvc = (values: JsonMap, claim: string): boolean =>
   hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
 

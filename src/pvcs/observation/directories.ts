@@ -10,7 +10,7 @@ import type { SearchEffort, VolumeDirectory } from "../clients/directories";
 import {
   isVolumeReleased,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
@@ -76,8 +76,8 @@ export async function findStrayDirectories(
   const others = search.directories.filter((one) => !released.includes(one));
   const found = { ...search, directories: others, released };
   if (others.length === 0) return found;
-  // A provisioner makes the directory before the volume, and names both after the claim's UID.
-  const coming = (await listVolumeClaims(objects))
+  // A provisioner makes the directory before the volume, and names both after the PVC's UID.
+  const coming = (await listPvcs(objects))
     .filter(({ status }) => status.phase !== "Lost")
     .map(({ metadata }) => `pvc-${metadata.uid}`);
   const directories = found.directories.filter(({ volume }) => !coming.includes(volume));
@@ -103,7 +103,7 @@ export function requireOneDirectory(search: DiskSearch, name: string): VolumeDir
   );
 }
 
-/** Throws unless one directory has this name, and no claim waits for it. */
+/** Throws unless one directory has this name, and no PVC waits for it. */
 export async function findErasableDirectory(
   context: ReadContext,
   name: string,
@@ -113,7 +113,7 @@ export async function findErasableDirectory(
     const what = `a recovery has not ended, and may need ${name}`;
     throw new ProviderError("input", what, `First continue it: ${ownCommand("recover")}`);
   }
-  const claims = await listVolumeClaims(context.pool.cluster().objects(context));
+  const claims = await listPvcs(context.pool.cluster().objects(context));
   const owner = claims.find(({ spec }) => spec.volumeName === name);
   if (owner === undefined) return directory;
   const claim = pvcTitle(owner.metadata);
@@ -121,7 +121,7 @@ export async function findErasableDirectory(
   throw new ProviderError("input", `${name} has the data of the PVC ${claim}`, remedy);
 }
 
-/** Erases the directory as it was listed. Refuses if a volume or a claim has taken it since. */
+/** Erases the directory as it was listed. Refuses if a volume or a PVC has taken it since. */
 export async function eraseStrayDirectory(
   context: ReadContext,
   directory: VolumeDirectory,

@@ -21,20 +21,20 @@ import { isApiStopped } from "../../observation/stoppedCluster";
 import type { Context } from "../../provider/lifecycle/resource";
 import { ifClusterAnswers } from "../../provider/resources/member/drainCheck";
 import {
-  adviseToMoveClaims,
+  adviseToMovePvcs,
   guardsDataOn,
   lookForGuestPaths,
   refuseLeaveWithData,
-  selectOnlyCopies,
+  selectUnreplicated,
 } from "./unreplicated";
 import {
   HOST_NAME_LABEL,
-  REATTACH_EACH_CLAIM,
+  REATTACH_EACH_PVC,
   findCutOffVolumes,
   fitsNodeLabels,
-  hasBoundClaim,
+  hasBoundPvc,
   listPinnedVolumes,
-  namePinnedClaims,
+  namePinnedPvcs,
 } from "./pinnedVolumes";
 import type { PinnedVolume } from "./pinnedVolumes";
 import { pathAfterRename } from "../../provider/resources/shared/renamed";
@@ -43,7 +43,7 @@ import type { Inputs } from "../../provider/resources/k0sNode/state";
 
 interface Storage {
   nodes: ReadonlyMap<string, KubeNode>;
-  /** Only those with a claim. */
+  /** Only those with a PVC. */
   volumes: PinnedVolume[];
 }
 
@@ -53,7 +53,7 @@ type Mounts = NonNullable<Inputs["mounts"]>;
 const MOUNTS_GUIDE = `${DOCS}/operations.md#give-local-volumes-another-disk`;
 
 /** Reads the volumes only for other labels or mounts. */
-export async function refuseCutOffClaims(
+export async function refuseCutOffPvcs(
   context: Context,
   wanted: Inputs,
   before: Inputs | undefined,
@@ -81,14 +81,14 @@ export async function refuseCutOffClaims(
   const kept = Object.entries(node.labels).filter(([key]) => !(key in before.labels));
   const labels = { ...Object.fromEntries(kept), ...wanted.labels };
   const unfit = findCutOffVolumes(volumes, nodes, node, labels);
-  const cutOff = await selectOnlyCopies(context, context, before, unfit);
+  const cutOff = await selectUnreplicated(context, context, before, unfit);
   if (cutOff.length === 0) return;
   throw new ProviderError(
     "checks",
-    `${wanted.name}: the change of its labels would cut ${namePinnedClaims(cutOff)} off from ` +
+    `${wanted.name}: the change of its labels would cut ${namePinnedPvcs(cutOff)} off from ` +
       "their data",
     `Keep ${describeLackingLabels(cutOff, labels)}.\n  ` +
-      adviseToMoveClaims(context, before.name, cutOff),
+      adviseToMovePvcs(context, before.name, cutOff),
   );
 }
 
@@ -108,7 +108,7 @@ async function refuseHiddenData(
   change: Remount & { edit: string },
 ): Promise<void> {
   const remounted = volumes.filter((one) => isRemounted(change, localVolumePath(one)));
-  const hidden = await selectOnlyCopies(context, context, worker, remounted);
+  const hidden = await selectUnreplicated(context, context, worker, remounted);
   if (hidden.length === 0) return;
   const copyOf = (one: PinnedVolume): string | undefined =>
     findPresentPath(change, localVolumePath(one) ?? "");
@@ -118,12 +118,12 @@ async function refuseHiddenData(
   if (lost.length > 0) {
     throw new ProviderError(
       "checks",
-      `${change.edit} would cut ${namePinnedClaims(lost)} off from their data`,
+      `${change.edit} would cut ${namePinnedPvcs(lost)} off from their data`,
       `To take the data to the new disk, copy it first: ${MOUNTS_GUIDE}\n  ` +
-        adviseToMoveClaims(context, worker.name, lost),
+        adviseToMovePvcs(context, worker.name, lost),
     );
   }
-  const what = `${change.edit} gives ${namePinnedClaims(hidden)} their copies on the other disk`;
+  const what = `${change.edit} gives ${namePinnedPvcs(hidden)} their copies on the other disk`;
   const remedy = "Make sure that their apps have not written since you copied them.";
   context.log.warning(context.urn, withRemedyBelow(what, remedy));
 }
@@ -138,7 +138,7 @@ function findPresentPath({ from, to }: Remount, path: string): string | undefine
 }
 
 /** Checks again just before a leave, because a PVC can have got its volume since the plan. */
-export async function refuseLeaveOfOnlyCopies(
+export async function refuseLeaveOfUnreplicated(
   context: Context,
   worker: LeavingMember,
 ): Promise<void> {
@@ -174,7 +174,7 @@ async function readStorage(context: Context, name: string): Promise<Storage | un
   let storage: Storage | undefined;
   await ifClusterAnswers(context, name, "whether PVCs lose their data", async (call) => {
     const { nodes } = await context.pool.cluster().observe(call);
-    storage = { nodes, volumes: (await listPinnedVolumes(context, call)).filter(hasBoundClaim) };
+    storage = { nodes, volumes: (await listPinnedVolumes(context, call)).filter(hasBoundPvc) };
   });
   return storage;
 }
@@ -225,19 +225,19 @@ async function checkJoin(context: Context, wanted: Inputs): Promise<FaultAndReme
   if (hasDisks) return findStrandedData(context, wanted, { ...storage, volumes: local });
 
   const awaited = local.filter((one) => fitsNodeLabels(one, { [HOST_NAME_LABEL]: hostName }));
-  // After the loss of a host, `recover` and `status` say what becomes of each claim.
+  // After the loss of a host, `recover` and `status` say what becomes of each PVC.
   if (awaited.length === 0 || pool.names().some((one) => pool.closed(one) === "forgotten"))
     return [];
   const what =
     `it takes the host name ${hostName} with new disks, which lack the data of ` +
-    namePinnedClaims(awaited);
+    namePinnedPvcs(awaited);
   const remedy =
     "If the old disks exist, give the VM its old name and hypervisor, and run up. Then change " +
     "these with renamedFrom or movedFrom.";
   return [{ what, remedy }];
 }
 
-/** Looks on the VM for the data of claims that no node will serve, as after a new host name. */
+/** Looks on the VM for the data of PVCs that no node will serve, as after a new host name. */
 async function findStrandedData(
   context: Context,
   wanted: Inputs,
@@ -257,10 +257,10 @@ async function findStrandedData(
   const own = stranded.filter((one) => exists(one) !== false);
   if (own.length === 0) return [];
   const what =
-    `with the host name ${hostName}, ${namePinnedClaims(own)} stay cut off from their data, ` +
+    `with the host name ${hostName}, ${namePinnedPvcs(own)} stay cut off from their data, ` +
     `which ${own.every(exists) ? "is" : "may be"} on its disk`;
   const undo = `To bring the data back, set ${describeLackingLabels(own, labels)}.`;
-  return [{ what, remedy: `${undo} Or, after the up, ${REATTACH_EACH_CLAIM}` }];
+  return [{ what, remedy: `${undo} Or, after the up, ${REATTACH_EACH_PVC}` }];
 }
 
 /** Says in the words of the site what the volumes require, and a node with these labels lacks. */

@@ -27,15 +27,15 @@ import {
 } from "../../clients/kube/volumes";
 import type { KubePvc, PvcName } from "../../clients/kube/volumes";
 import { handOverOwedData } from "../clients/owed/handOver";
-import { holdOwedClaims, mustReplaceClaim } from "../clients/owed/hold";
+import { holdOwedPvcs, mustReplacePvc } from "../clients/owed/hold";
 import { forgetOwedData, getOwedData, listOwedData, oweData } from "../clients/owed/records";
 import type { OwedRecord, OwedWork } from "../clients/owed/records";
 import { repeatRounds } from "../clients/owed/rounds";
 import type { Waiting } from "../clients/owed/rounds";
-import { toSavedClaim } from "../clients/owed/savedPvc";
+import { toSavedPvc } from "../clients/owed/savedPvc";
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand } from "../../contract/commands";
-import type { OwedData, SavedClaim } from "../contract/owedData";
+import type { OwedData, SavedPvc } from "../contract/owedData";
 import { START_EMPTY } from "../contract/renames";
 import type { PvcRename } from "../contract/renames";
 import type { Context } from "../../provider/lifecycle/resource";
@@ -82,10 +82,10 @@ async function retainVolume({ objects }: OwedWork, { volume, from }: PvcRename):
 async function copyClaim(
   { objects }: OwedWork,
   { claim, from }: PvcRename,
-): Promise<SavedClaim | undefined> {
+): Promise<SavedPvc | undefined> {
   const name = splitPvcTitle(from);
   const old = await getPvc(objects, name);
-  const saved = old ? toSavedClaim(old) : (await getOwedData(objects, name))?.saved;
+  const saved = old ? toSavedPvc(old) : (await getOwedData(objects, name))?.saved;
   if (saved === undefined) return undefined;
   const metadata = { ...saved.metadata, ...splitPvcTitle(claim), ownerReferences: [] };
   return { metadata, spec: saved.spec };
@@ -156,8 +156,8 @@ async function bringVolumes(
   const [first] = app;
   if (first === undefined) return undefined;
   const { namespace } = first.record.claim;
-  if (app.some(({ claim, rename }) => claim && mustReplaceClaim(claim, rename.volume))) {
-    await holdOwedClaims(
+  if (app.some(({ claim, rename }) => claim && mustReplacePvc(claim, rename.volume))) {
+    await holdOwedPvcs(
       work,
       namespace,
       [],

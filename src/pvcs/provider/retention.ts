@@ -1,6 +1,6 @@
 /**
- * `VolumeRetention`: the volume of each claim outlives that claim. The controllers retain each new
- * volume (k0s-retain-watch.sh). This resource checks that before Helm or Flux may delete a claim,
+ * `VolumeRetention`: the volume of each PVC outlives that claim. The controllers retain each new
+ * volume (k0s-retain-watch.sh). This resource checks that before Helm or Flux may delete a PVC,
  * and retains what they have missed, for example because they are imported.
  *
  * An admission policy cannot retain them: it does not see the PVC, which alone shows whether a
@@ -25,14 +25,14 @@ import type { Inputs, State } from "../contract/resources/volumeRetention";
 import { UNKNOWN_VALUE } from "../../base/wire";
 import type { Context, ResourceDefinition } from "../../provider/lifecycle/resource";
 import { ifClusterAnswers } from "../../provider/resources/member/drainCheck";
-import { pvClaimNames, readCoverage, retainVolumes } from "../clients/retain";
+import { pvPvcNames, readCoverage, retainVolumes } from "../clients/retain";
 import type { Coverage } from "../clients/retain";
 
 const KEY = "cluster.retainVolumes";
 
 const MOST = 20;
 
-/** Throws unless the volume of each claim is retained afterwards. */
+/** Throws unless the volume of each PVC is retained afterwards. */
 async function requireRetained(context: Context): Promise<Coverage> {
   try {
     return await retainVolumes(context.pool.cluster().objects(context));
@@ -50,7 +50,7 @@ async function requireRetained(context: Context): Promise<Coverage> {
 async function explain(context: Context, { cluster }: Inputs): Promise<string | undefined> {
   let claims: string[] = [];
   await ifClusterAnswers(context, KEY, "which volumes it retains", async (call) => {
-    claims = pvClaimNames((await readCoverage(context.pool.cluster().objects(call))).uncovered);
+    claims = pvPvcNames((await readCoverage(context.pool.cluster().objects(call))).uncovered);
   });
   if (claims.length === 0) return undefined;
   return `${cluster}: up retains the volumes of ${shortList(MOST, claims)}`;
@@ -72,7 +72,7 @@ export const volumeRetentionResource: ResourceDefinition<Inputs, State> = {
     const { uncovered, ephemeral } = await withKubeErrors(KEY, cluster, () =>
       readCoverage(context.pool.cluster().objects(context), recorded.ephemeral),
     );
-    return { uncovered: pvClaimNames(uncovered), ephemeral };
+    return { uncovered: pvPvcNames(uncovered), ephemeral };
   },
 
   converge: async (context) => ({

@@ -10,15 +10,15 @@ import { isVmDown } from "../../clients/host/facts/vmFacts";
 import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { Call } from "../../clients/host/operation";
 import { findGuestPaths } from "../../clients/host/reads";
-import { holdsClaim, isHolderPod } from "../clients/heldPvcs";
+import { holdsPvc, isHolderPod } from "../clients/heldPvcs";
 import { parsePod } from "../../clients/kube/objects";
 import { podsApiPath } from "../../clients/kube/podPaths";
-import { getPvc, isEphemeralClaim, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
+import { getPvc, isScratchPvc, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 import { isWorker } from "../../contract/names";
 import type { Context } from "../../provider/lifecycle/resource";
-import { namePinnedClaims } from "./pinnedVolumes";
+import { namePinnedPvcs } from "./pinnedVolumes";
 import type { PinnedVolume } from "./pinnedVolumes";
 
 export interface WorkerVm {
@@ -34,7 +34,7 @@ export function guardsDataOn({ pool, run }: Context, host: string): boolean {
 }
 
 /** Selects those of a worker's bound volumes that a PVC needs, and that its disk may have. */
-export async function selectOnlyCopies(
+export async function selectUnreplicated(
   context: Context,
   call: Call,
   worker: WorkerVm,
@@ -55,10 +55,10 @@ async function isNeeded({ pool }: Context, call: Call, { spec }: PinnedVolume): 
   if (name === cluster.config.giteaClaim) return false;
   const objects = cluster.objects(call);
   const claim = await getPvc(objects, spec.claimRef);
-  if (claim === undefined || isEphemeralClaim(claim)) return false;
+  if (claim === undefined || isScratchPvc(claim)) return false;
   if (claim.metadata.deletionTimestamp === undefined) return true;
   const pods = (await objects.list(podsApiPath(spec.claimRef.namespace))).map(parsePod);
-  return pods.some((pod) => isHolderPod(pod) && holdsClaim(pod, { name }));
+  return pods.some((pod) => isHolderPod(pod) && holdsPvc(pod, { name }));
 }
 
 /** Path -> whether the guest has it. Omits what could not be read. */
@@ -80,7 +80,7 @@ export async function lookForGuestPaths(
 }
 
 /** The two ways on which a worker loses these PVCs. `vm`: its name in the last `up`. */
-export function adviseToMoveClaims(
+export function adviseToMovePvcs(
   { pool }: Context,
   vm: string,
   volumes: readonly PinnedVolume[],
@@ -107,11 +107,11 @@ export async function refuseLeaveWithData(
   worker: WorkerVm,
   volumes: readonly PinnedVolume[],
 ): Promise<void> {
-  const own = await selectOnlyCopies(context, call, worker, volumes);
+  const own = await selectUnreplicated(context, call, worker, volumes);
   if (own.length === 0) return;
   throw new ProviderError(
     "checks",
-    `${worker.name} cannot leave the cluster: it has the only copy of ${namePinnedClaims(own)}`,
-    adviseToMoveClaims(context, worker.name, own),
+    `${worker.name} cannot leave the cluster: it has the only copy of ${namePinnedPvcs(own)}`,
+    adviseToMovePvcs(context, worker.name, own),
   );
 }

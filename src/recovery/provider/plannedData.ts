@@ -11,11 +11,7 @@ import { beginHold } from "../../pvcs/clients/owed/hold";
 import { getOwedData, oweData, updateOwedData } from "../../pvcs/clients/owed/records";
 import type { OwedWork } from "../../pvcs/clients/owed/records";
 import type { PlannedData } from "../contract/recovery";
-import {
-  hasRecoveryRecord,
-  readRecoveryRecord,
-  writeRecoveryRecord,
-} from "../observation/record";
+import { hasRecoveryRecord, readRecoveryRecord, writeRecoveryRecord } from "../observation/record";
 import type { Context } from "../../provider/lifecycle/resource";
 
 /** Does nothing outside of a recovery. `host`: that of a controller whose API answers. */

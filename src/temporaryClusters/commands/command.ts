@@ -13,7 +13,7 @@ import { deploySite, showPlan } from "../../commands/deploy/deploy";
 import type { DeployedSite, PlanConsent, WholePlan } from "../../commands/deploy/deploy";
 import { endUp } from "../../commands/deploy/result";
 import type { EndingWords } from "../../commands/ending/verdict";
-import { CopyStackBackend, Locked } from "../../commands/lock/backend";
+import { TaggedStackBackend, Locked } from "../../commands/lock/backend";
 import { kubeconfigInState, saveKubeconfig } from "../../commands/machines/kubeconfig";
 import { resolveStack } from "../../commands/pulumi/selection";
 import { loadSiteModel, hostsConfig, readWholeSite, siteFile } from "../../commands/stack/site";
@@ -25,13 +25,13 @@ import { formatTable } from "../../commands/terminal/table";
 import type { StackFlags } from "../../commands/terminal/target";
 import type { Terminal } from "../../commands/terminal/terminal";
 import { isFileWrittenByUs } from "../../commands/terminal/userFile";
-import { eraseHeldCopy } from "./erase";
-import type { CopyRun } from "./erase";
-import { CopyLeases, isLeased, isLeaseOver } from "./leases";
-import type { Held, CopyStack } from "./leases";
-import { describeCopyHolder, gitHeadCommit, renewCopyLease, leaseFreeCopy } from "./take";
+import { eraseHeldCluster } from "./erase";
+import type { TemporaryClusterRun } from "./erase";
+import { TemporaryLeases, isLeased, isLeaseOver } from "./leases";
+import type { Held, TemporaryStack } from "./leases";
+import { describeLeaseHolder, gitHeadCommit, renewTemporaryLease, leaseFreeCluster } from "./take";
 
-export interface CopyFlags extends StackFlags {
+export interface TemporaryClusterFlags extends StackFlags {
   json?: boolean;
   /** Removes the locks that a killed command of this holder has left. */
   unlock?: boolean;
@@ -39,7 +39,11 @@ export interface CopyFlags extends StackFlags {
 }
 
 /** Leases a copy to `holder`, or renews its lease, and deploys the copy. */
-export async function copyUpCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
+export async function temporaryUpCommand(
+  terminal: Terminal,
+  holder: string,
+  flags: TemporaryClusterFlags,
+) {
   const { directory, unlock = false } = flags;
   const site = await siteFile(flags);
   const { model } = readWholeSite(terminal, site, { isStrict: true });
@@ -52,16 +56,16 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
   const checkout = (model.gitOps?.repository && model.gitOps.tree?.directory) ?? directory;
   const commit = await gitHeadCommit(checkout);
 
-  const work = async (run: CopyRun): Promise<ExitCode> => {
+  const work = async (run: TemporaryClusterRun): Promise<ExitCode> => {
     const [{ own, others }] = await Promise.all([copiesOf(run, holder), run.config()]);
     const { removed } = await sweep(run, others.filter(isLeased));
     const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
     const end = new Date(Date.now() + lifetimeSeconds * 1000);
     const lease = { holder, expires: end.toISOString().replace(/\.\d+/, ""), commit };
     const copy = await (own
-      ? renewCopyLease(run, own, lease, checkout)
-      : leaseFreeCopy(run, count, used, lease));
-    terminal.note(describeCopyHolder(copy));
+      ? renewTemporaryLease(run, own, lease, checkout)
+      : leaseFreeCluster(run, count, used, lease));
+    terminal.note(describeLeaseHolder(copy));
     const deployed = await deployCopy(run, copy);
     const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
     const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
@@ -80,7 +84,11 @@ export async function copyUpCommand(terminal: Terminal, holder: string, flags: C
   );
 }
 
-export async function copyDownCommand(terminal: Terminal, holder: string, flags: CopyFlags) {
+export async function temporaryDownCommand(
+  terminal: Terminal,
+  holder: string,
+  flags: TemporaryClusterFlags,
+) {
   const { unlock = false } = flags;
   const removed = await withRun(terminal, flags, (run) =>
     run.leases.withLock(run, holder, unlock, async () => {
@@ -94,24 +102,30 @@ export async function copyDownCommand(terminal: Terminal, holder: string, flags:
   return EXIT.done;
 }
 
-export async function copySweepCommand(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+export async function temporarySweepCommand(
+  terminal: Terminal,
+  flags: TemporaryClusterFlags,
+): Promise<ExitCode> {
   const result = await withRun(terminal, flags, async (run) => {
     const { leases } = run;
-    const all: CopyStack[] = await leases.all();
+    const all: TemporaryStack[] = await leases.all();
     const held = all.filter(isLeased);
     if (!held.some(({ lease }) => isLeaseOver(lease)))
       terminal.note("No temporary cluster has expired.");
     const swept = await sweep(run, held);
     await leases.releaseAbandoned(run, held);
     const skipped = (all.every(isLeased) ? [] : await leases.all()).filter((one) => !isLeased(one));
-    for (const one of skipped) terminal.note(describeCopyHolder(one));
+    for (const one of skipped) terminal.note(describeLeaseHolder(one));
     return { ...swept, skipped: skipped.map(({ stack }) => stack) };
   });
   if (flags.json) terminal.print(json(result));
   return result.failed.length === 0 ? EXIT.done : EXIT.failed;
 }
 
-export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Promise<ExitCode> {
+export async function temporaryListCommand(
+  terminal: Terminal,
+  flags: TemporaryClusterFlags,
+): Promise<ExitCode> {
   const all = (await withLeases(flags, (leases) => leases.all())).map((one) => {
     return { ...summaryOf(one), state: one.isLocked ? "locked" : stateOf(one) };
   });
@@ -129,7 +143,7 @@ export async function copyListCommand(terminal: Terminal, flags: CopyFlags): Pro
 }
 
 /** The stack of the holder's copy. All later advice names it. */
-export function selectHeldCopy(flags: StackFlags, holder: string): Promise<StackFlags> {
+export function selectHeldCluster(flags: StackFlags, holder: string): Promise<StackFlags> {
   return withLeases(flags, async (leases) => {
     const { own } = await copiesOf({ leases }, holder);
     if (own === undefined) {
@@ -140,8 +154,8 @@ export function selectHeldCopy(flags: StackFlags, holder: string): Promise<Stack
   });
 }
 
-async function copiesOf({ leases }: Pick<CopyRun, "leases">, holder: string) {
-  const all: CopyStack[] = await leases.all();
+async function copiesOf({ leases }: Pick<TemporaryClusterRun, "leases">, holder: string) {
+  const all: TemporaryStack[] = await leases.all();
   const own = all.filter(isLeased).find(({ lease }) => lease.holder === holder);
   return { own, others: all.filter((one) => one !== own) };
 }
@@ -165,7 +179,7 @@ function describeLeasedCopy({ stack, lease }: Held, kubeconfig: string | null): 
 }
 
 /** The data of a copy is temporary, so each plan has consent. */
-async function deployCopy(run: CopyRun, { stack, lease }: Held): Promise<DeployedSite> {
+async function deployCopy(run: TemporaryClusterRun, { stack, lease }: Held): Promise<DeployedSite> {
   const { leases, signal } = run;
   const { holder, expires } = lease;
   const terminal = withoutStdout(run.terminal);
@@ -188,7 +202,7 @@ async function deployCopy(run: CopyRun, { stack, lease }: Held): Promise<Deploye
 }
 
 /** Removes the expired ones of these copies. One failure does not stop the others. */
-async function sweep(run: CopyRun, copies: readonly Held[]) {
+async function sweep(run: TemporaryClusterRun, copies: readonly Held[]) {
   const { leases, terminal, signal } = run;
   const removed: string[] = [];
   const failed: string[] = [];
@@ -216,8 +230,8 @@ async function sweep(run: CopyRun, copies: readonly Held[]) {
 }
 
 /** Erases a copy. False if its stack stays, because a skipped host may have a record of it. */
-async function remove(run: CopyRun, copy: Held): Promise<boolean> {
-  const skipped = await eraseHeldCopy(run, copy);
+async function remove(run: TemporaryClusterRun, copy: Held): Promise<boolean> {
+  const skipped = await eraseHeldCluster(run, copy);
   const file = kubeconfigOf(run, copy);
   if (isFileWrittenByUs(file, isOwnKubeconfig)) rmSync(file, { force: true });
   const title = `${copy.stack} of ${printableShellWord(copy.lease.holder)}`;
@@ -236,23 +250,30 @@ async function remove(run: CopyRun, copy: Held): Promise<boolean> {
   return false;
 }
 
-const kubeconfigOf = ({ leases }: CopyRun, { stack }: Held): string =>
+const kubeconfigOf = ({ leases }: TemporaryClusterRun, { stack }: Held): string =>
   join(leases.backend.directory, `kubeconfig-${stack}`);
 
-async function writeKubeconfig({ leases, terminal }: CopyRun, { stack }: Held, file: string) {
+async function writeKubeconfig(
+  { leases, terminal }: TemporaryClusterRun,
+  { stack }: Held,
+  file: string,
+) {
   const text = kubeconfigInState(parseStackExport(await leases.backend.export(stack)));
   if (text === undefined) return null;
   await saveKubeconfig(terminal, file, text);
   return file;
 }
 
-function withLeases<T>(flags: StackFlags, work: (leases: CopyLeases) => Promise<T>): Promise<T> {
+function withLeases<T>(
+  flags: StackFlags,
+  work: (leases: TemporaryLeases) => Promise<T>,
+): Promise<T> {
   return withPrivateDirectory(async (scratch) => {
-    const backend = await CopyStackBackend.open(flags, scratch);
+    const backend = await TaggedStackBackend.open(flags, scratch);
     const copy = unlessThrown(() => findStackSiteFile(flags.directory, backend.base))?.copy;
     if (copy !== undefined)
       failUsage(`${backend.base} is a temporary cluster itself`, `Pass --stack ${copy.of}.`);
-    return work(new CopyLeases(backend));
+    return work(new TemporaryLeases(backend));
   });
 }
 
@@ -263,7 +284,7 @@ function withLeases<T>(flags: StackFlags, work: (leases: CopyLeases) => Promise<
 function withRun<T>(
   terminal: Terminal,
   flags: StackFlags,
-  work: (run: CopyRun) => Promise<T>,
+  work: (run: TemporaryClusterRun) => Promise<T>,
   model?: SiteModel,
 ): Promise<T> {
   const read = async () => {
@@ -277,11 +298,11 @@ function withRun<T>(
   );
 }
 
-function summaryOf({ stack, number, lease }: CopyStack) {
+function summaryOf({ stack, number, lease }: TemporaryStack) {
   return { stack, number, holder: lease?.holder ?? null, expires: lease?.expires ?? null };
 }
 
-function stateOf({ lease }: CopyStack): string {
+function stateOf({ lease }: TemporaryStack): string {
   if (lease === undefined) return "unmanaged";
   return lease.removing ? "removing" : isLeaseOver(lease) ? "expired" : "held";
 }

@@ -27,7 +27,7 @@ const resultOf = (outcome: string): string =>
     "Write success, failure, cancelled or skipped.",
   );
 
-export async function copyCommentCommand(
+export async function temporaryCommentCommand(
   terminal: Terminal,
   { up, test, down }: Record<"up" | "test" | "down", string>,
   flags: StackPlace & { account?: string },

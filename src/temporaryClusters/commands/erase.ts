@@ -22,7 +22,7 @@ import { shortList } from "../../contract/plural";
 import type { StackObjects } from "../../provider/commands/erase";
 import { findDeleteProtection } from "../../site/protection";
 import type { RecordedResource } from "../../site/protection";
-import { removeCopy } from "./remove";
+import { removeTemporaryCluster } from "./remove";
 import { runEngine } from "../../commands/pulumi/engine";
 import { readProjectName } from "../../commands/pulumi/config";
 import { parseDeployment } from "../../commands/pulumi/stacks";
@@ -32,12 +32,12 @@ import { CliError, EXIT, errorText } from "../../commands/terminal/errors";
 import type { Terminal } from "../../commands/terminal/terminal";
 import { findRemovalHosts } from "./hosts";
 import type { HostVisits } from "./hosts";
-import type { Held, CopyLeases } from "./leases";
+import type { Held, TemporaryLeases } from "./leases";
 
 /** What the steps of one `copy` command share. */
-export interface CopyRun {
+export interface TemporaryClusterRun {
   terminal: Terminal;
-  leases: CopyLeases;
+  leases: TemporaryLeases;
   signal: AbortSignal;
   /** The hosts of the checkout's site. The first call reads it. */
   config: () => Promise<ProviderConfig>;
@@ -51,8 +51,8 @@ const exported = z.looseObject({ deployment: z.looseObject({}) });
  * anything. Requires the holder's lock. With `keepsNumber`, an empty stack remains, in which the
  * holder can build the copy again.
  */
-export async function eraseHeldCopy(
-  run: CopyRun,
+export async function eraseHeldCluster(
+  run: TemporaryClusterRun,
   copy: Held,
   { keepsNumber = false } = {},
 ): Promise<string[]> {
@@ -66,7 +66,7 @@ export async function eraseHeldCopy(
   refuseProtected(stack, resources);
   const visits = await visitsOf(run, stack, text);
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
-  const skipped = await withCopyHosts({ ...run, config }, stack, async (hosts, name) => {
+  const skipped = await withTemporaryHosts({ ...run, config }, stack, async (hosts, name) => {
     const { visited, unread } = await findHosts(run, hosts, name, visits);
     await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
@@ -76,7 +76,7 @@ export async function eraseHeldCopy(
         "Fix the error above, or drop them: " + pulumiCommand("state delete", "URN", stack);
       throw new CliError(`${stack} still has resources of your own program`, EXIT.failed, remedy);
     }
-    await terminal.during(`erasing ${stack}`, () => removeCopy(hosts, name, visited));
+    await terminal.during(`erasing ${stack}`, () => removeTemporaryCluster(hosts, name, visited));
     const [left] = await hosts.objectsOf(name, visited);
     if (left === undefined) return unread;
     const what = `${left.host} still has ${left.paths.join(", ")}`;
@@ -91,7 +91,7 @@ export async function eraseHeldCopy(
 
 /** Whether Pulumi has destroyed these resources, and those that depend on them. */
 function destroyResources(
-  { leases, signal }: CopyRun,
+  { leases, signal }: TemporaryClusterRun,
   stack: string,
   targets: readonly RecordedResource[],
 ): Promise<boolean> {
@@ -120,7 +120,11 @@ function refuseProtected(stack: string, resources: readonly RecordedResource[]):
  * Decides which hosts the removal contacts, and with which credentials. A broken site must not
  * block it, so it then warns and uses only the state.
  */
-async function visitsOf(run: CopyRun, stack: string, state: string): Promise<HostVisits> {
+async function visitsOf(
+  run: TemporaryClusterRun,
+  stack: string,
+  state: string,
+): Promise<HostVisits> {
   const { config, terminal } = run;
   const site = await config().catch((error: unknown) => {
     terminal.note(`warning: ${stack} is removed without the site: ${errorText(error)}`);
@@ -138,7 +142,7 @@ async function visitsOf(run: CopyRun, stack: string, state: string): Promise<Hos
  * no VM of it. Throws if the objects may be those of a lasting stack, whose data must stay.
  */
 async function findHosts(
-  { leases, signal, terminal }: CopyRun,
+  { leases, signal, terminal }: TemporaryClusterRun,
   hosts: StackHosts,
   name: StackName,
   visits: HostVisits,
@@ -164,8 +168,8 @@ async function findHosts(
 }
 
 /** Runs the work with connections to the hosts, outside a run of Pulumi, and then closes them. */
-export async function withCopyHosts<T>(
-  { config, leases, signal }: CopyRun,
+export async function withTemporaryHosts<T>(
+  { config, leases, signal }: TemporaryClusterRun,
   stack: string,
   work: (hosts: StackHosts, name: StackName) => Promise<T>,
 ): Promise<T> {

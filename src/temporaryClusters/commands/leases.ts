@@ -14,16 +14,25 @@ import { z } from "zod";
 import { printable } from "../../base/printable";
 import { printableShellWord } from "../../base/shell";
 import { ownProjectCommand, pulumiCommand } from "../../contract/commands";
-import { parseCopyStackName } from "../contract/stackNames";
+import { parseTemporaryStackName } from "../contract/stackNames";
 import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
 import { findStackSiteFile } from "../../site/stack";
 import { Locked } from "../../commands/lock/backend";
-import type { CopyStackBackend } from "../../commands/lock/backend";
-import { CREATING_STACK_TAG, cancelKilledUpdate, findHalfCreatedStack } from "../../commands/lock/leftLocks";
-import { CopyHolderLock } from "../../commands/lock/lock";
-import type { CopyLockCaller } from "../../commands/lock/lock";
-import { isHolderLockStack, copyLockName, lockOfMarker, staySilent } from "../../commands/lock/markers";
+import type { TaggedStackBackend } from "../../commands/lock/backend";
+import {
+  CREATING_STACK_TAG,
+  cancelKilledUpdate,
+  findHalfCreatedStack,
+} from "../../commands/lock/leftLocks";
+import { HeartbeatLock } from "../../commands/lock/lock";
+import type { HolderLockCaller } from "../../commands/lock/lock";
+import {
+  isHolderLockStack,
+  holderLockName,
+  lockOfMarker,
+  staySilent,
+} from "../../commands/lock/markers";
 import { CliError, EXIT, messageWithRemedy } from "../../commands/terminal/errors";
 
 const TAG = "pulumi-microvm:lease";
@@ -36,37 +45,37 @@ const leaseSchema = z.object({
   /** A removal has begun, so the copy cannot be updated. */
   removing: z.literal(true).optional(),
 });
-export type CopyLease = z.infer<typeof leaseSchema>;
+export type TemporaryLease = z.infer<typeof leaseSchema>;
 
 /** A stack with the name of a copy. Without a lease, the commands never erase it. */
-export interface CopyStack {
+export interface TemporaryStack {
   stack: string;
   number: number;
-  lease: CopyLease | undefined;
+  lease: TemporaryLease | undefined;
 }
-export interface Held extends CopyStack {
-  lease: CopyLease;
+export interface Held extends TemporaryStack {
+  lease: TemporaryLease;
 }
 
 /** Whether the stack has a lease. Only then may a command update or erase it. */
-export const isLeased = (one: CopyStack): one is Held => one.lease !== undefined;
+export const isLeased = (one: TemporaryStack): one is Held => one.lease !== undefined;
 
 /** Whether the copy is due for removal: its lease has expired, or a removal is unfinished. */
-export const isLeaseOver = ({ expires, removing }: CopyLease): boolean =>
+export const isLeaseOver = ({ expires, removing }: TemporaryLease): boolean =>
   removing === true || Date.parse(expires) <= Date.now();
 
-export class CopyLeases {
-  constructor(readonly backend: CopyStackBackend) {}
+export class TemporaryLeases {
+  constructor(readonly backend: TaggedStackBackend) {}
 
   /**
    * Lists the copies by number, with their leases and whether the holder's lock exists. It includes
    * numbers above `copies.count`, because another branch may have a higher count.
    */
-  async all(): Promise<(CopyStack & { isLocked: boolean })[]> {
+  async all(): Promise<(TemporaryStack & { isLocked: boolean })[]> {
     const stacks = await this.backend.stacks();
     const found = await Promise.all(stacks.map((stack) => this.read(stack)));
-    const isLocked = ({ lease }: CopyStack): boolean =>
-      lease !== undefined && stacks.includes(copyLockName(this.backend.base, lease.holder));
+    const isLocked = ({ lease }: TemporaryStack): boolean =>
+      lease !== undefined && stacks.includes(holderLockName(this.backend.base, lease.holder));
     return found
       .flatMap((one) => (one === undefined ? [] : { ...one, isLocked: isLocked(one) }))
       .sort((a, b) => a.number - b.number);
@@ -76,8 +85,8 @@ export class CopyLeases {
    * Reads the number and the lease of a copy. Undefined if the stack is gone or is no copy: its
    * name does not fit, or it has a site file of its own and no lease.
    */
-  async read(stack: string): Promise<CopyStack | undefined> {
-    const copy = parseCopyStackName(stack);
+  async read(stack: string): Promise<TemporaryStack | undefined> {
+    const copy = parseTemporaryStackName(stack);
     if (copy?.of !== this.backend.base) return undefined;
     const tags = await this.backend.tags(stack);
     const lease = this.leaseIn(stack, tags?.[TAG]);
@@ -92,7 +101,7 @@ export class CopyLeases {
    * caller has this stack.
    */
   async take(copy: Held): Promise<boolean> {
-    const lock = copyLockName(this.backend.base, copy.lease.holder);
+    const lock = holderLockName(this.backend.base, copy.lease.holder);
     await this.backend.setTag(lock, CREATING_STACK_TAG, copy.stack);
     if (!(await this.backend.create(copy.stack))) return false;
     await this.write(copy).catch(async (error: unknown) => {
@@ -113,7 +122,7 @@ export class CopyLeases {
    * check.
    */
   async withLock<T>(
-    caller: CopyLockCaller,
+    caller: HolderLockCaller,
     holder: string,
     unlocks: boolean,
     work: () => Promise<T>,
@@ -121,8 +130,8 @@ export class CopyLeases {
     const remedy =
       "Wait for it. If it was killed, pass --unlock to copy up, or run: " +
       this.command("down --unlock", holder);
-    const name = copyLockName(this.backend.base, holder);
-    const lock = new CopyHolderLock(this.backend, name, caller);
+    const name = holderLockName(this.backend.base, holder);
+    const lock = new HeartbeatLock(this.backend, name, caller);
     try {
       const acquired = lock.acquire(unlocks, () =>
         this.recover(name, unlocks).catch(withRemedy(remedy)),
@@ -142,12 +151,12 @@ export class CopyLeases {
    * Cleans up after the killed commands of holders without a copy, because no other command may
    * ever run for them. It only watches at first, so that it disturbs no running command.
    */
-  async releaseAbandoned(caller: CopyLockCaller, held: readonly Held[]): Promise<void> {
+  async releaseAbandoned(caller: HolderLockCaller, held: readonly Held[]): Promise<void> {
     const { backend } = this;
     const { terminal, signal } = caller;
     const stacks = await backend.stacks();
     const locks = new Set(stacks.flatMap((stack) => lockOfMarker(stack) ?? []));
-    for (const { lease } of held) locks.delete(copyLockName(backend.base, lease.holder));
+    for (const { lease } of held) locks.delete(holderLockName(backend.base, lease.holder));
     const names = [...locks].filter((name) => isHolderLockStack(backend.base, name));
     if (names.length === 0) return;
     const markersOf = (name: string) => stacks.filter((stack) => lockOfMarker(stack) === name);
@@ -155,7 +164,7 @@ export class CopyLeases {
       Promise.all(names.map((name) => staySilent(backend, markersOf(name), signal))),
     );
     for (const name of names.filter((_, index) => areSilent[index])) {
-      const lock = new CopyHolderLock(backend, name, caller);
+      const lock = new HeartbeatLock(backend, name, caller);
       try {
         await lock.acquire(false, () => this.recover(name, false), markersOf(name));
       } catch (error) {
@@ -186,7 +195,7 @@ export class CopyLeases {
   }
 
   /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
-  private leaseIn(stack: string, tag: string | undefined): CopyLease | undefined {
+  private leaseIn(stack: string, tag: string | undefined): TemporaryLease | undefined {
     const lease = fromJson(leaseSchema, tag);
     if (lease !== undefined || tag === undefined) return lease;
     throw new CliError(
@@ -201,7 +210,9 @@ export class CopyLeases {
   private async recover(lock: string, isForced: boolean): Promise<void> {
     const { backend } = this;
     const all = await this.all();
-    const own = all.find(({ lease }) => lease && copyLockName(backend.base, lease.holder) === lock);
+    const own = all.find(
+      ({ lease }) => lease && holderLockName(backend.base, lease.holder) === lock,
+    );
     if (own !== undefined) {
       return isForced ? backend.cancel(own.stack) : cancelKilledUpdate(backend, own.stack, lock);
     }

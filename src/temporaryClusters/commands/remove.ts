@@ -2,8 +2,8 @@
 import { parseUrn, urnPrefixForStack } from "../../base/urn";
 import type { StackName } from "../../base/urn";
 import { within } from "../../base/wait";
-import { parseCopyStackName } from "../contract/stackNames";
-import { eraseCopy, notACopyError } from "../provider/erase";
+import { parseTemporaryStackName } from "../contract/stackNames";
+import { eraseTemporaryCluster, notTemporaryError } from "../provider/erase";
 import type { StackObjects } from "../../provider/commands/erase";
 import type { Stack } from "../../commands/stack/stack";
 import { PURGE_SECONDS } from "../../commands/stack/stackHosts";
@@ -16,7 +16,7 @@ import type { PurgeTargetFlags } from "../../commands/erase/vmData";
  * Stops and erases what `objectsOf` finds, and returns it. Throws before any change unless all of
  * it was created as a temporary cluster. The caller must hold the stack, so that no `up` runs.
  */
-export async function removeCopy(
+export async function removeTemporaryCluster(
   stackHosts: StackHosts,
   stack: StackName,
   hosts?: string[],
@@ -24,9 +24,9 @@ export async function removeCopy(
   const found = await stackHosts.objectsOf(stack, hosts);
   const urn = urnPrefixForStack(stack);
   const lasting = found.find(({ isCopy }) => !isCopy);
-  if (lasting !== undefined) throw notACopyError(urn, lasting);
+  if (lasting !== undefined) throw notTemporaryError(urn, lasting);
   const context = within(stackHosts.context(urn), PURGE_SECONDS);
-  await Promise.all(found.map(({ host }) => eraseCopy(context, host)));
+  await Promise.all(found.map(({ host }) => eraseTemporaryCluster(context, host)));
   return found;
 }
 
@@ -37,15 +37,17 @@ async function removeListed(
 ): Promise<void> {
   const context = within(stackHosts.context(urnPrefixForStack(stack)), PURGE_SECONDS);
   for (const { host } of listed) await stackHosts.pool.get(host).readAgain(context);
-  await Promise.all(listed.map(({ host, identities }) => eraseCopy(context, host, identities)));
+  await Promise.all(
+    listed.map(({ host, identities }) => eraseTemporaryCluster(context, host, identities)),
+  );
 }
 
 /** Whether `purge NAME` may mean the stack itself. */
-export const namesOwnCopy = (name: string, prefix: string): boolean =>
-  name === parseUrn(prefix).stack && parseCopyStackName(name) !== undefined;
+export const namesOwnTemporaryCluster = (name: string, prefix: string): boolean =>
+  name === parseUrn(prefix).stack && parseTemporaryStackName(name) !== undefined;
 
 /** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */
-export async function purgeSiteCopy(
+export async function purgeTemporaryCluster(
   terminal: Terminal,
   stackHosts: StackHosts,
   { resources, prefix }: Pick<Stack, "resources" | "prefix">,

@@ -11,29 +11,29 @@ import { runGit } from "../../base/git";
 import { sha256 } from "../../base/hash";
 import { printableShellWord } from "../../base/shell";
 import { ownProjectCommand, pulumiCommand, pulumiProjectCommand } from "../../contract/commands";
-import { copyStackName } from "../contract/stackNames";
+import { temporaryStackName } from "../contract/stackNames";
 import { fromJson } from "../../contract/json";
 import type { StackObjects } from "../../provider/commands/erase";
-import { removeCopy } from "./remove";
+import { removeTemporaryCluster } from "./remove";
 import { Locked } from "../../commands/lock/backend";
 import { CliError, EXIT } from "../../commands/terminal/errors";
-import { eraseHeldCopy, withCopyHosts } from "./erase";
-import type { CopyRun } from "./erase";
+import { eraseHeldCluster, withTemporaryHosts } from "./erase";
+import type { TemporaryClusterRun } from "./erase";
 import { STALE_LOCK_REMEDY } from "./leases";
-import type { Held, CopyLease, CopyStack } from "./leases";
+import type { Held, TemporaryLease, TemporaryStack } from "./leases";
 
 /** Extends the lease. Empties the copy first if an `up` cannot continue from what it has. */
-export async function renewCopyLease(
-  run: CopyRun,
+export async function renewTemporaryLease(
+  run: TemporaryClusterRun,
   own: Held,
-  lease: CopyLease,
+  lease: TemporaryLease,
   checkout: string,
 ): Promise<Held> {
   const { removing, commit } = own.lease;
   if (removing === true || (await isHistoryRewritten(checkout, commit, lease.commit))) {
     const why = removing ? "its removal has begun" : "its commit is no longer in the history";
     run.terminal.note(`${own.stack} is built anew: ${why}`);
-    await eraseHeldCopy(run, own, { keepsNumber: true });
+    await eraseHeldCluster(run, own, { keepsNumber: true });
   }
   const copy = { ...own, lease };
   await run.leases.write(copy);
@@ -45,16 +45,16 @@ export async function renewCopyLease(
  * otherwise throws with the reason why each number is taken. `used`: the stacks that are known to
  * exist.
  */
-export async function leaseFreeCopy(
-  run: CopyRun,
+export async function leaseFreeCluster(
+  run: TemporaryClusterRun,
   count: number,
   used: string[],
-  lease: CopyLease,
+  lease: TemporaryLease,
 ): Promise<Held> {
   const { leases, terminal } = run;
   const obstacles = new Map<string, string>();
   for (let number = 1; number <= count; number++) {
-    const stack = copyStackName({ of: leases.backend.base, number });
+    const stack = temporaryStackName({ of: leases.backend.base, number });
     if (used.includes(stack)) continue;
     const copy: Held = { stack, number, lease };
     const obstacle = await take(run, copy).catch((error: unknown) => {
@@ -69,8 +69,8 @@ export async function leaseFreeCopy(
   }
   const all = await leases.all();
   const stillUsed = used.filter((stack) => all.some((one) => one.stack === stack));
-  if (stillUsed.length < used.length) return leaseFreeCopy(run, count, stillUsed, lease);
-  for (const one of all) obstacles.set(one.stack, describeCopyHolder(one));
+  if (stillUsed.length < used.length) return leaseFreeCluster(run, count, stillUsed, lease);
+  for (const one of all) obstacles.set(one.stack, describeLeaseHolder(one));
   throw new CliError(
     [`no temporary cluster of ${leases.backend.base} is free`, ...obstacles.values()].join("\n  "),
     EXIT.failed,
@@ -83,9 +83,9 @@ export async function leaseFreeCopy(
  * the holder inherits no data. Returns the reason if the number is not free, and undefined on
  * success.
  */
-async function take(run: CopyRun, copy: Held): Promise<string | undefined> {
+async function take(run: TemporaryClusterRun, copy: Held): Promise<string | undefined> {
   const { stack, lease } = copy;
-  const leftovers = await withCopyHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
+  const leftovers = await withTemporaryHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
   const [obstacle] = leftovers.flatMap((one) => whyLeftoversMustStay(one, copy) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
   // With this mark, no `up` resumes the leftovers, also after a crash.
@@ -94,7 +94,7 @@ async function take(run: CopyRun, copy: Held): Promise<string | undefined> {
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (leftovers.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier temporary cluster has left on the hosts`);
-  await withCopyHosts(run, stack, (hosts, name) => removeCopy(hosts, name));
+  await withTemporaryHosts(run, stack, (hosts, name) => removeTemporaryCluster(hosts, name));
   await run.leases.write(copy);
   return undefined;
 }
@@ -133,7 +133,7 @@ function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expi
 }
 
 /** One line: who holds the copy until when, or how to remove a stack without a holder. */
-export function describeCopyHolder({ stack, lease }: CopyStack): string {
+export function describeLeaseHolder({ stack, lease }: TemporaryStack): string {
   if (lease !== undefined)
     return `${stack}: held by ${printableShellWord(lease.holder)} until ${lease.expires}`;
   const remedy = pulumiCommand("destroy", "--remove", stack);

@@ -1,2 +1,5 @@
 /** What the commands for temporary clusters need of `Hypervisor`. */
-export { eraseCopy, notACopyError } from "../../provider/resources/hypervisor/stackObjects";
+export {
+  eraseTemporaryCluster,
+  notTemporaryError,
+} from "../../provider/resources/hypervisor/stackObjects";

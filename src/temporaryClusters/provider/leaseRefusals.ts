@@ -9,11 +9,18 @@ import { parseRecord } from "../../base/record";
 import { parseUrn, urnStackPrefix, describeStack } from "../../base/urn";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../provider/lifecycle/resource";
-import { hostClaimText, sharedClaimName } from "../../provider/resources/hypervisor/hostRecords";
-import { erasureScopeOfTenancy, listStack, notACopyError } from "../../provider/resources/hypervisor/stackObjects";
+import { tenancyText, sharedTenancyName } from "../../provider/resources/hypervisor/hostRecords";
+import {
+  erasureScopeOfTenancy,
+  listStack,
+  notTemporaryError,
+} from "../../provider/resources/hypervisor/stackObjects";
 
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
-export function checkCopyOf({ copyOf, shared }: Inputs, before: Inputs | undefined): InputFault[] {
+export function checkTenancyKind(
+  { copyOf, shared }: Inputs,
+  before: Inputs | undefined,
+): InputFault[] {
   if (before !== undefined && before.copyOf !== copyOf) {
     const was =
       before.copyOf === undefined ? "a permanent stack" : `a temporary cluster of ${before.copyOf}`;
@@ -25,7 +32,7 @@ export function checkCopyOf({ copyOf, shared }: Inputs, before: Inputs | undefin
 }
 
 /** Refuses a copy whose VMs or backups exist already: its claim would mark them as its own. */
-export async function refuseCopyOverOldData(
+export async function refuseLeaseOverOldData(
   context: Context,
   { host, wants, cluster }: Inputs,
   facts: HostFacts,
@@ -46,9 +53,9 @@ export async function refuseCopyOverOldData(
     clusters,
   });
   if (before === undefined && records.length > 0) {
-    if (!claimed.hasLease) throw notACopyError(urn, { host, paths: records });
+    if (!claimed.hasLease) throw notTemporaryError(urn, { host, paths: records });
     // An `up` that was killed before it could record the host has left only its claim.
-    const isOurs = checkOwnership(hostClaimText(facts, sharedClaimName(urn)), context) === "owned";
+    const isOurs = checkOwnership(tenancyText(facts, sharedTenancyName(urn)), context) === "owned";
     if (!isOurs || records.length + backups.length > 1) throw leftOver(urn, host);
   }
   const taken = [...foreign, ...backups];
@@ -74,7 +81,7 @@ function leftOver(urn: string, host: string): ProviderError {
 const anyClaim = z.object({ urn: z.string() });
 
 /** Refuses a copy that could block a lasting stack without a claim. Pure. */
-export function refuseCopyBlockingStack(
+export function refuseLeaseBlockingStack(
   urn: string,
   host: string,
   { records }: Pick<HostFacts, "records">,

@@ -7,15 +7,15 @@ import { resolveSiteDraft } from "../../site/resolve";
 import type { SiteDraft } from "../../site/resolve";
 import { checkSiteRules } from "../../site/rules";
 import { numbersUpTo } from "../../site/vm/count";
-import { siteFileForCopy, applyCopyNames } from "./resolve";
-import { beyondCount, checkAllCopiesFit, checkCopyRules } from "./rules";
-import { MAX_COPIES } from "./schema";
+import { siteFileForNumber, applyTemporaryNames } from "./resolve";
+import { beyondCount, checkAllClustersFit, checkTemporarySiteRules } from "./rules";
+import { MAX_TEMPORARY_CLUSTERS } from "./schema";
 
 /**
  * Builds the model of each copy from a draft without issues. `model` is copy `number`, or else the
  * site as written. A number beyond `count` lets commands reach a copy after it was lowered.
  */
-export function buildCopyModels(
+export function buildTemporaryModels(
   site: SiteDraft,
   paths: Paths,
   { of, number }: { of: string; number?: number },
@@ -26,7 +26,10 @@ export function buildCopyModels(
   const copies = modelsUpTo(site, paths, of, count);
   if ("issues" in copies) return copies;
   if (number === undefined) return { model: draftToModel(site), copies };
-  const all = number > count && number <= MAX_COPIES ? modelsUpTo(site, paths, of, number) : copies;
+  const all =
+    number > count && number <= MAX_TEMPORARY_CLUSTERS
+      ? modelsUpTo(site, paths, of, number)
+      : copies;
   const model = "issues" in all ? undefined : all[number - 1];
   return model === undefined ? { issues: [beyondCount({ of, number }, count)] } : { model, copies };
 }
@@ -38,18 +41,18 @@ function modelsUpTo(
   of: string,
   count: number,
 ): SiteModel[] | { issues: Issue[] } {
-  const faults = checkAllCopiesFit(site, { of, number: count });
+  const faults = checkAllClustersFit(site, { of, number: count });
   if (faults.length > 0) return { issues: faults };
   const models: SiteModel[] = [];
   for (const number of numbersUpTo(count)) {
     const copy = { of, number };
-    const draft = resolveSiteDraft(siteFileForCopy(site, number), paths, copy);
-    const issues = checkSiteRules(draft, checkCopyRules(draft)).map((one) => ({
+    const draft = resolveSiteDraft(siteFileForNumber(site, number), paths, copy);
+    const issues = checkSiteRules(draft, checkTemporarySiteRules(draft)).map((one) => ({
       ...one,
       what: `in temporary cluster ${number}, ${one.what}`,
     }));
     if (issues.length > 0) return { issues };
-    models.push(applyCopyNames(copy, draftToModel(draft)));
+    models.push(applyTemporaryNames(copy, draftToModel(draft)));
   }
   return models;
 }

@@ -69,7 +69,7 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
 }
 
 /** Describes the first address, name or id that both a copy and one of `others` use. */
-export function findCopyConflict(copies: readonly SiteModel[], others: readonly SiteModel[]) {
+export function findNeighbourConflict(copies: readonly SiteModel[], others: readonly SiteModel[]) {
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
   const mentioned = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [

@@ -3,19 +3,19 @@ import { shownPath } from "../../base/project";
 import { shellWord } from "../../base/shell";
 import { siteFilesByStack } from "../../base/stackFiles";
 import { ownProjectCommand } from "../../contract/commands";
-import { copyStackName, parseCopyStackName } from "../contract/stackNames";
-import type { NumberedCopy } from "../contract/stackNames";
-import { hasCopiesKey, locateSiteIssues, tryLoadSites } from "../../site/load";
+import { temporaryStackName, parseTemporaryStackName } from "../contract/stackNames";
+import type { NumberedCluster } from "../contract/stackNames";
+import { hasTemporaryClustersKey, locateSiteIssues, tryLoadSites } from "../../site/load";
 import type { LoadedSite } from "../../site/load";
 import type { SiteModel } from "../../site/model";
 import { SiteError } from "../../site/parse/issues";
 import type { Issue } from "../../site/parse/issues";
-import { findCopyConflict } from "./neighbours";
-import { beyondCount, copyConflict } from "./rules";
+import { findNeighbourConflict } from "./neighbours";
+import { beyondCount, temporarySiteIssue } from "./rules";
 
 /** Adds the conflicts as warnings, or throws a SiteError. `isStrict`: as for `loadStackSite`. */
 export function compareWithOtherSites(
-  site: { file: string; project?: string; copy?: NumberedCopy },
+  site: { file: string; project?: string; copy?: NumberedCluster },
   loaded: LoadedSite,
   isStrict: boolean,
 ): LoadedSite {
@@ -43,26 +43,30 @@ export function compareWithOtherSites(
 function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>): Issue[] {
   return [...others].flatMap(([stack, file]) => {
     const copies =
-      parseCopyStackName(stack) === undefined && hasCopiesKey(file) === true
+      parseTemporaryStackName(stack) === undefined && hasTemporaryClustersKey(file) === true
         ? tryLoadSites(file, stack)
         : [];
-    const clash = findCopyConflict(copies ?? [], [lasting]);
+    const clash = findNeighbourConflict(copies ?? [], [lasting]);
     if (clash === undefined) return [];
     const remedy = "change it in one of the two files, unless they are in separate networks";
-    return copyConflict(["vms"], `in ${shownPath(file)}, ${clash}, which this site has`, remedy);
+    return temporarySiteIssue(
+      ["vms"],
+      `in ${shownPath(file)}, ${clash}, which this site has`,
+      remedy,
+    );
   });
 }
 
 /** The stack with its own file keeps the name, because it may be a lasting one. */
 function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, string>): Issue[] {
   return copies.flatMap(({ copy }) => {
-    const file = copy && others.get(copyStackName(copy));
+    const file = copy && others.get(temporaryStackName(copy));
     if (copy === undefined || file === undefined) return [];
     const what =
-      `${copyStackName(copy)} cannot be a temporary cluster: ` +
+      `${temporaryStackName(copy)} cannot be a temporary cluster: ` +
       `it has the site ${shownPath(file)}`;
     const remedy = "rename the site with copies, or that file if no stack was deployed from it";
-    return copyConflict(["copies", "count"], what, remedy);
+    return temporarySiteIssue(["copies", "count"], what, remedy);
   });
 }
 
@@ -74,7 +78,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
   const stacks = new Map(longestFirst.map(([stack, file]) => [shownPath(file), stack]));
   return [...stacks].flatMap(([file, stack]) => {
     const issue = (isCertain: boolean, what: string, remedy: string) => [
-      { ...copyConflict(["copies"], what, remedy), isCertain },
+      { ...temporarySiteIssue(["copies"], what, remedy), isCertain },
     ];
     const models = tryLoadSites(file, stack);
     if (models === undefined) {
@@ -83,7 +87,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
     const { name } = common?.find(({ shared }) => !shared) ?? {};
-    const clash = findCopyConflict(copies, models);
+    const clash = findNeighbourConflict(copies, models);
     const isNear = common?.length !== 0;
     const unless = isNear ? "" : ", unless the two sites are in separate networks";
     return [

@@ -1,6 +1,6 @@
 /** What the number of a copy changes in its site. Pure. */
-import { copyStackName } from "../contract/stackNames";
-import type { NumberedCopy } from "../contract/stackNames";
+import { temporaryStackName } from "../contract/stackNames";
+import type { NumberedCluster } from "../contract/stackNames";
 import { ipOfCidr, canonicalIp, isCidr, isIp, addToIp } from "../../contract/ip";
 import { isJsonMap } from "../../contract/json";
 import { rangeText } from "../../contract/loadBalancer";
@@ -18,7 +18,7 @@ interface OwnAddress {
 }
 
 /** The addresses of copy 1. Each other copy has its own instead. */
-export function firstCopyIps({ vms, cluster, copies }: SiteDraft): OwnAddress[] {
+export function firstClusterIps({ vms, cluster, copies }: SiteDraft): OwnAddress[] {
   const of = (owner: string, all: string[] | string = []): OwnAddress[] =>
     [all].flat().map((address) => ({ address: canonicalIp(address), owner }));
   return [
@@ -39,8 +39,8 @@ const SHARED = /^(ssh|hypervisors|networks\.[^.]+\.allowFrom)$|\.cidr$/;
  * The file as it would be written for this copy, except for the names of VMs. An address of the
  * site moves wherever it is a value, so an endpoint or a name server still means the same machine.
  */
-export function siteFileForCopy(site: SiteDraft, number: number): Cursor {
-  const own = new Set(firstCopyIps(site).map(({ address }) => address));
+export function siteFileForNumber(site: SiteDraft, number: number): Cursor {
+  const own = new Set(firstClusterIps(site).map(({ address }) => address));
   const isOwn = (text: string): boolean => own.has(canonicalIp(ipOfCidr(text)));
   const moved = (value: unknown, path: Path): unknown => {
     const at = path.join(".");
@@ -68,13 +68,13 @@ export function siteFileForCopy(site: SiteDraft, number: number): Cursor {
   return file.with(moved(file.value, []));
 }
 
-export const copyVmName = (copy: NumberedCopy, vm: string): string =>
-  `${copyStackName(copy)}-${vm}`;
+export const temporaryVmName = (copy: NumberedCluster, vm: string): string =>
+  `${temporaryStackName(copy)}-${vm}`;
 
 /** Gives the VMs and settings the copy's names. Call it after the rules, which quote the file. */
-export function applyCopyNames(copy: NumberedCopy, model: SiteModel): SiteModel {
+export function applyTemporaryNames(copy: NumberedCluster, model: SiteModel): SiteModel {
   const vms = model.vms.map((vm) => {
-    const name = copyVmName(copy, vm.name);
+    const name = temporaryVmName(copy, vm.name);
     const volumes = vm.volumes.map((one) => ({ ...one, image: defaultImagePath(name, one.name) }));
     return { ...vm, name, nameInSite: vm.name, volumes };
   });
@@ -82,7 +82,7 @@ export function applyCopyNames(copy: NumberedCopy, model: SiteModel): SiteModel 
   if (gitOps === undefined) return { ...model, vms };
   const settings = { ...gitOps.settings, ...copies?.addresses, COPY: String(copy.number) };
   const seeds = gitOps.seeds.map((seed) =>
-    seed.node === undefined ? seed : { ...seed, node: copyVmName(copy, seed.node) },
+    seed.node === undefined ? seed : { ...seed, node: temporaryVmName(copy, seed.node) },
   );
   return { ...model, vms, gitOps: { ...gitOps, settings, seeds } };
 }

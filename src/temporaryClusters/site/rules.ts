@@ -1,7 +1,7 @@
 /** Rules about a site with `copies`. Pure. */
 import { pulumiCommand } from "../../contract/commands";
-import { copyStackName } from "../contract/stackNames";
-import type { NumberedCopy } from "../contract/stackNames";
+import { temporaryStackName } from "../contract/stackNames";
+import type { NumberedCluster } from "../contract/stackNames";
 import { ipOfCidr, canonicalIp, cidrHas, isUsableIp, ipNetwork, addToIp } from "../../contract/ip";
 import { vrrpRouterId } from "../../site/cluster/virtualIp";
 import { singleIpSchema } from "../../site/network/scalars";
@@ -12,9 +12,9 @@ import { missingIssue } from "../../site/parse/value";
 import type { DraftValue } from "../../site/parse/value";
 import type { SiteDraft } from "../../site/resolve";
 import { numbersUpTo } from "../../site/vm/count";
-import { ipOffset, firstCopyIps, copyVmName } from "./resolve";
+import { ipOffset, firstClusterIps, temporaryVmName } from "./resolve";
 
-export const copyConflict = (path: Path, what: string, remedy: string): Issue => ({
+export const temporarySiteIssue = (path: Path, what: string, remedy: string): Issue => ({
   path,
   code: "inconsistent",
   what,
@@ -24,7 +24,7 @@ export const copyConflict = (path: Path, what: string, remedy: string): Issue =>
 const YEAR_SECONDS = 365 * 86_400;
 
 /** Refuses the keys that a site with `copies` cannot have, and demands those that it needs. */
-export function checkCopyRules(site: SiteDraft): Issue[] {
+export function checkTemporarySiteRules(site: SiteDraft): Issue[] {
   const { copies, cluster, hypervisors, onDestroy, origin } = site;
   if (copies === undefined) return [];
   const vms = site.vms.toSorted((a, b) => (a.origin.number ?? 0) - (b.origin.number ?? 0));
@@ -58,7 +58,7 @@ export function checkCopyRules(site: SiteDraft): Issue[] {
     ...vms
       .flatMap(({ shares }) => shares.filter(({ readOnly }) => readOnly.value === false))
       .map(({ origin: { path } }) =>
-        copyConflict(
+        temporarySiteIssue(
           path,
           "all temporary clusters would write to it",
           "set readOnly: true, or use a volume",
@@ -74,12 +74,18 @@ function checkHost({ shared, system, origin }: SiteDraft["hypervisors"][number])
   if (shared.value === false) {
     const remedy = "set shared: true, here and in each other site with this host";
     issues.push(
-      copyConflict(shared.path, "each temporary cluster is a further stack on this host", remedy),
+      temporarySiteIssue(
+        shared.path,
+        "each temporary cluster is a further stack on this host",
+        remedy,
+      ),
     );
   }
   if (system !== undefined) {
     const what = "cannot go with copies: a temporary cluster must not change its host";
-    issues.push(copyConflict([...origin.path, "system"], what, "move it to a site without copies"));
+    issues.push(
+      temporarySiteIssue([...origin.path, "system"], what, "move it to a site without copies"),
+    );
   }
   return issues;
 }
@@ -93,40 +99,45 @@ function checkSettings({ copies, origin: { file } }: SiteDraft): Issue[] {
   ]
     .filter(({ value }) => value !== undefined)
     .map(({ path }) =>
-      copyConflict(path, "each temporary cluster gets its own value of this setting", "remove it"),
+      temporarySiteIssue(
+        path,
+        "each temporary cluster gets its own value of this setting",
+        "remove it",
+      ),
     );
 }
 
 /** Whether all copies up to `last` have names and addresses. Only for a site without issues. */
-export const checkAllCopiesFit = (site: SiteDraft, last: NumberedCopy): Issue[] => [
+export const checkAllClustersFit = (site: SiteDraft, last: NumberedCluster): Issue[] => [
   ...checkNames(site, last),
   ...checkEndpoint(site),
   ...checkAddresses(site, last.number),
 ];
 
-function checkNames({ vms, cluster }: SiteDraft, last: NumberedCopy): Issue[] {
-  const stack = copyStackName(last);
-  if (!nameSchema.safeParse(copyVmName(last, "a")).success) {
+function checkNames({ vms, cluster }: SiteDraft, last: NumberedCluster): Issue[] {
+  const stack = temporaryStackName(last);
+  if (!nameSchema.safeParse(temporaryVmName(last, "a")).success) {
     const what = `the names of VMs cannot start with ${stack}`;
     const remedy = "give the stack and this file a short name of a-z, 0-9 and '-', such as dev";
-    return [copyConflict(["copies"], what, remedy)];
+    return [temporarySiteIssue(["copies"], what, remedy)];
   }
   const names = new Map<Path, string>();
   for (const { name, origin } of vms.toSorted((a, b) => a.name.length - b.name.length)) {
-    names.set(origin.place.path, copyVmName(last, name));
+    names.set(origin.place.path, temporaryVmName(last, name));
   }
   if (cluster) names.set(cluster.name.path, `${cluster.name.value ?? ""}-${last.number}`);
   return [...names]
     .filter(([, name]) => name.length > MAX_NAME_LENGTH)
     .map(([path, name]) => {
       const what = `becomes ${name}, which has more than ${MAX_NAME_LENGTH} characters`;
-      return copyConflict(path, what, `shorten it by ${name.length - MAX_NAME_LENGTH}`);
+      return temporarySiteIssue(path, what, `shorten it by ${name.length - MAX_NAME_LENGTH}`);
     });
 }
 
 function checkEndpoint(site: SiteDraft): Issue[] {
   const endpoint = site.cluster?.endpoint;
-  if (!endpoint || firstCopyIps(site).some(({ address }) => address === endpoint.value)) return [];
+  if (!endpoint || firstClusterIps(site).some(({ address }) => address === endpoint.value))
+    return [];
   return issueIfKeySet(
     endpoint,
     "would be the same for all temporary clusters",
@@ -159,18 +170,23 @@ function checkAddresses(site: SiteDraft, count: number): Issue[] {
   const fault = faultOf(count, ipOffset(site, 2));
   if (fault === undefined) return [];
   const { number, what } = fault;
-  if (number === 1) return [copyConflict(["copies"], what, "give it an address that is free")];
+  if (number === 1)
+    return [temporarySiteIssue(["copies"], what, "give it an address that is free")];
   const step = numbersUpTo(LARGEST_PROPOSAL).find((one) => faultOf(count, one) === undefined);
   const other = step === undefined ? "use other addresses" : `set addressStep: ${step}`;
   return [
-    copyConflict(["copies", "addressStep"], what, `${other}, or set copies.count: ${number - 1}`),
+    temporarySiteIssue(
+      ["copies", "addressStep"],
+      what,
+      `${other}, or set copies.count: ${number - 1}`,
+    ),
   ];
 }
 
 /** The function finds the first copy that cannot have its addresses. */
 function addressCheck(site: SiteDraft) {
   const cards = site.vms.map(({ origin }) => origin.card);
-  const own = firstCopyIps(site)
+  const own = firstClusterIps(site)
     .filter((one, at, all) => all.findIndex(({ address }) => address === one.address) === at)
     .map((one) => {
       const card = cards.find(({ ips }) => ips.includes(one.address));
@@ -203,11 +219,11 @@ function addressCheck(site: SiteDraft) {
   };
 }
 
-export function beyondCount(copy: NumberedCopy, count: number): Issue {
-  const stack = copyStackName(copy);
+export function beyondCount(copy: NumberedCluster, count: number): Issue {
+  const stack = temporaryStackName(copy);
   const remedy =
     "raise count, or remove that stack: " + pulumiCommand("destroy", "--remove", stack);
-  return copyConflict(
+  return temporarySiteIssue(
     ["copies", "count"],
     `is ${count}, so there is no temporary cluster ${stack}`,
     remedy,

@@ -4,12 +4,12 @@ import { fluxVariableSchema } from "../../site/gitops/schema";
 import { singleIpSchema } from "../../site/network/scalars";
 import { defaulted, durationKey, key, section } from "../../site/parse/keys";
 
-export const MAX_COPIES = 64;
+export const MAX_TEMPORARY_CLUSTERS = 64;
 
-export const COPIES_SITE_KEYS = {
+export const TEMPORARY_CLUSTER_KEYS = {
   count: key(
-    z.int().min(1).max(MAX_COPIES),
-    `How many temporary clusters can exist at the same time, 1 to ${MAX_COPIES}.`,
+    z.int().min(1).max(MAX_TEMPORARY_CLUSTERS),
+    `How many temporary clusters can exist at the same time, 1 to ${MAX_TEMPORARY_CLUSTERS}.`,
   ).requiredByRule(),
   addressStep: key(
     z.int().min(1).max(65536),
@@ -28,7 +28,11 @@ export const COPIES_SITE_KEYS = {
   ),
 };
 
-export const copiesSchema = section(COPIES_SITE_KEYS, "count", "addressStep").describe(
+export const temporaryClustersSchema = section(
+  TEMPORARY_CLUSTER_KEYS,
+  "count",
+  "addressStep",
+).describe(
   "Makes stacks/dev.yaml the site of the temporary clusters dev-1, dev-2 and so on: " +
     "[temporary clusters](ci-and-state.md#temporary-clusters). " +
     "Default: the site has one permanent stack.",

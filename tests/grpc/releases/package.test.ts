@@ -2,7 +2,12 @@
 import { join } from "node:path";
 import ts from "typescript";
 import { checkout } from "../../../dev/lab/paths";
-import { commandOffers, declarations, offers, packageOffers } from "../../../dev/lab/release/offers";
+import {
+  commandOffers,
+  declarations,
+  offers,
+  packageOffers,
+} from "../../../dev/lab/release/offers";
 import { releasesWith } from "../../releases";
 
 const PACKAGE = "offers/package.json";

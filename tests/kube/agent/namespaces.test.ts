@@ -6,7 +6,7 @@ import { CHECK_RESULT_API } from "../../../src/backups/clients/check";
 import { readSnapshotTags } from "../../../src/backups/clients/receipts";
 import { KubeRestClient } from "../../../src/clients/kube/objectClient";
 import { MOVED_FROM } from "../../../src/backups/contract/pvcBackups";
-import { backUpWorkerClaims } from "../../../src/backups/agent/backup";
+import { backUpWorkerPvcs } from "../../../src/backups/agent/backup";
 import { withWorkerLock } from "../../../src/backups/agent/lock";
 import { runWhatIsDue } from "../../../src/backups/agent/tick";
 import type { Worker } from "../../../src/backups/agent/worker";
@@ -69,7 +69,7 @@ function makeSite(claims: Record<string, string>) {
     const status = (text: string) => {
       if (text === `backing up ${steps[0]?.[0] ?? "none"}`) run(steps.shift()?.[1] ?? "");
     };
-    return backUpWorkerClaims({ ...worker, status, ...more }, RUN, () => true);
+    return backUpWorkerPvcs({ ...worker, status, ...more }, RUN, () => true);
   }
 
   async function listReceipts() {

@@ -4,10 +4,10 @@ import type { KubeRequestSender } from "../../../src/clients/kube/objectClient";
 import { podsApiPath } from "../../../src/clients/kube/podPaths";
 import {
   PV_API,
-  claimsApiPath,
+  pvcsApiPath,
   getPersistentVolume,
   getPvc,
-  listVolumeClaims,
+  listPvcs,
 } from "../../../src/clients/kube/volumes";
 import { oweData } from "../../../src/pvcs/clients/owed/records";
 import type { BackupAgents } from "../../../src/backups/observation/agent";
@@ -98,7 +98,7 @@ export function testWholeApps() {
       ["monday", "monday"],
     ]);
     expect(former.map((volume) => cluster.storage.fileIn(volume))).toEqual(["today", "today"]);
-    const claims = await listVolumeClaims(cluster.objects);
+    const claims = await listPvcs(cluster.objects);
     expect(claims.filter(({ metadata }) => metadata.namespace === space.name)).toHaveLength(2);
     expect(await space.findings()).toBe("");
   });
@@ -200,7 +200,7 @@ export function testWholeApps() {
     await space.awaitAppOn(NODE);
     expect(await readBoth(space)).toEqual(["today", "today"]);
     await soon("only the app's PVCs are left", async () => {
-      const claims = await cluster.objects.list(claimsApiPath(space.name));
+      const claims = await cluster.objects.list(pvcsApiPath(space.name));
       return claims.length === CLAIMS.length;
     });
   });

@@ -2,7 +2,10 @@
 import { existsSync, rmSync } from "node:fs";
 import { ProviderError } from "../../../src/base/errors";
 import { PV_API } from "../../../src/clients/kube/volumes";
-import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../../src/backups/contract/backups";
+import {
+  BACKUP_ANNOTATION,
+  BACKUP_OPTIONS_ANNOTATION,
+} from "../../../src/backups/contract/backups";
 import { claimSpec } from "../storage";
 import { EXCLUDED_NAMESPACE, TAINTED, cluster } from "./harness";
 import { BackupNamespace, annotated } from "./namespace";

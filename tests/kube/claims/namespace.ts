@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { readBackupSettings } from "../../../src/backups/clients/installation";
-import { judgeClaimBackups } from "../../../src/backups/clients/judge";
+import { judgePvcBackups } from "../../../src/backups/clients/judge";
 import type { BucketAccess } from "../../../src/backups/clients/restic";
 import { parsePod } from "../../../src/clients/kube/objects";
 import { podsApiPath } from "../../../src/clients/kube/podPaths";
@@ -11,7 +11,7 @@ import {
   getPersistentVolume,
   getPvc,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   pvcApiPath,
 } from "../../../src/clients/kube/volumes";
 import { listOwedData } from "../../../src/pvcs/clients/owed/records";
@@ -193,13 +193,13 @@ export class BackupNamespace {
   async findings(): Promise<string> {
     const [settings, all, volumes, snapshots] = await Promise.all([
       readBackupSettings(cluster.objects),
-      listVolumeClaims(cluster.objects),
+      listPvcs(cluster.objects),
       listPersistentVolumes(cluster.objects),
       listBucketSnapshots(this.agents),
     ]);
     if (settings === undefined) throw new Error("the cluster has no bucket");
     const claims = all.filter(({ metadata }) => metadata.namespace === this.name);
-    const { faults = [] } = judgeClaimBackups({ settings, claims, volumes, snapshots }, Date.now());
+    const { faults = [] } = judgePvcBackups({ settings, claims, volumes, snapshots }, Date.now());
     const owed = judgeOwedData(await listOwedData(cluster.objects, this.name));
     const texts = [...owed, ...explainCheckFaults(faults)].map(
       ({ what, remedy }) => `${what}\n${remedy}`,

@@ -3,16 +3,16 @@ import { getPvc } from "../../../src/clients/kube/volumes";
 import { listOwedData } from "../../../src/pvcs/clients/owed/records";
 import type { DataSource } from "../../../src/pvcs/contract/owedData";
 import type { PlannedData } from "../../../src/recovery/contract/recovery";
-import { withClaimWork } from "../../../src/pvcs/commands/work";
-import type { ClaimWorkWithHosts } from "../../../src/pvcs/commands/work";
+import { withPvcWork } from "../../../src/pvcs/commands/work";
+import type { PvcWorkWithHosts } from "../../../src/pvcs/commands/work";
 import { settleNamespaces } from "../../../src/recovery/commands/recover/cluster/pvcs";
 import { owePlannedData, selectStillDue } from "../../../src/recovery/provider/plannedData";
 import { NODE, soon } from "../storage";
 import { cluster } from "./harness";
 import { BackupNamespace, snapshotIds } from "./namespace";
 
-const withWork = <T>(space: BackupNamespace, use: (work: ClaimWorkWithHosts) => Promise<T>) =>
-  withClaimWork(cluster.makeContext(space.agents), use);
+const withWork = <T>(space: BackupNamespace, use: (work: PvcWorkWithHosts) => Promise<T>) =>
+  withPvcWork(cluster.makeContext(space.agents), use);
 
 function plan(space: BackupNamespace, name: string, source: DataSource, seenVolume?: string) {
   return { claim: space.claim(name), source, seenVolume, wasOwed: false };

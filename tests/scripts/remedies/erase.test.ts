@@ -9,7 +9,7 @@ import type { WireMap } from "../../../src/base/wire";
 import * as removal from "../../../src/temporaryClusters/commands/remove";
 import type { Terminal } from "../../../src/commands/terminal/terminal";
 import { StackHosts } from "../../../src/commands/stack/stackHosts";
-import { sharedClaimName } from "../../../src/provider/resources/hypervisor/hostRecords";
+import { sharedTenancyName } from "../../../src/provider/resources/hypervisor/hostRecords";
 import { recordUrnPrefix } from "../../../src/provider/resources/vm/rename";
 import { followRemedy } from "../../remedies/follow";
 import { GUARD, SOAK, THOROUGH, soakTest, spread } from "../../selection";
@@ -146,7 +146,8 @@ describe("a copy", () => {
     const all = new StackHosts({ config, resources: [], prefix }, new AbortController().signal);
     return work(all).finally(() => all.close());
   }
-  const removeCopy = (name = NAME) => withHosts((hosts) => removal.removeCopy(hosts, name));
+  const removeTemporaryCluster = (name = NAME) =>
+    withHosts((hosts) => removal.removeTemporaryCluster(hosts, name));
 
   let before: string[];
   beforeEach(async () => {
@@ -157,11 +158,11 @@ describe("a copy", () => {
   guardTest("is removed without its state, and no other stack is", async () => {
     await newStack("dev-2")[1].up(site());
     for (const path of ["microvms/dev-2-a/other.img", "state/backups/dev-2/one"]) put(path);
-    await expect(removeCopy({ ...NAME, stack: "lab" })).rejects.toThrow(
+    await expect(removeTemporaryCluster({ ...NAME, stack: "lab" })).rejects.toThrow(
       "not created as a temporary cluster",
     );
-    expect(await removeCopy({ ...NAME, project: "mode" })).toEqual([]);
-    expect(await removeCopy()).toMatchObject([{ host: "hv1", isCopy: true }]);
+    expect(await removeTemporaryCluster({ ...NAME, project: "mode" })).toEqual([]);
+    expect(await removeTemporaryCluster()).toMatchObject([{ host: "hv1", isCopy: true }]);
     expect(files()).toEqual(before);
   });
 
@@ -170,7 +171,12 @@ describe("a copy", () => {
     put("microvms/dev-2-a/etc/secret");
     const [fresh, holder] = newStack("dev-2");
     const purge = (hosts: StackHosts) =>
-      removal.purgeSiteCopy(terminal, hosts, { resources: [], prefix }, { confirm: "dev-2" });
+      removal.purgeTemporaryCluster(
+        terminal,
+        hosts,
+        { resources: [], prefix },
+        { confirm: "dev-2" },
+      );
     await followRemedy(holder, {
       refused: site(),
       says: ["of an earlier temporary cluster", "pulumi-microvm purge dev-2 --stack dev-2"],
@@ -221,12 +227,12 @@ describe("a copy", () => {
         `dev-2 of project model (a temporary cluster, ${lease.replace("\t", " ")})`,
         "copy down HOLDER",
       ],
-      steps: [removeCopy, wanting(11)],
+      steps: [removeTemporaryCluster, wanting(11)],
     });
   });
 
   const ERASE = {
-    ...{ stack: recordUrnPrefix(prefix), claim: sharedClaimName(prefix), copy: "yes" },
+    ...{ stack: recordUrnPrefix(prefix), claim: sharedTenancyName(prefix), copy: "yes" },
     ...{ vms: "dev-2-a", clusters: "dev-2", spared: "" },
   };
 
@@ -239,7 +245,7 @@ describe("a copy", () => {
     const { output } = box.run("stack-erase", ERASE);
     late.stdin.end();
     expect(output).toMatch(/fail deadline.*an earlier operation of this stack/);
-    await removeCopy();
+    await removeTemporaryCluster();
     remove("run/operations/op")();
     expect(files()).toEqual(before);
   });
@@ -257,7 +263,7 @@ describe("a copy", () => {
         box.restore("left");
         expect(box.run("stack-erase", ERASE, step).killed).toBe(true);
         fs.rmSync(box.path("run/operations/op"), { recursive: true, force: true });
-        await removeCopy();
+        await removeTemporaryCluster();
         expect([step, files()]).toEqual([step, before]);
       }
     },
@@ -275,7 +281,7 @@ describe("a copy", () => {
           isKilled = await newStack("dev-2")[1]
             .up(site())
             .then(() => false, Boolean);
-          await removeCopy();
+          await removeTemporaryCluster();
           expect([pass, killAt, files()]).toEqual([pass, killAt, before]);
         }
       }

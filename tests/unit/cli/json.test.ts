@@ -9,8 +9,8 @@ import { askBackupAgent } from "../../../src/backups/observation/agent";
 import {
   findLastBackup,
   listBucketBackups,
-  readClaimHistory,
-  withClaimRestic,
+  readPvcHistory,
+  withPvcRestic,
 } from "../../../src/backups/commands/pvcs/bucket";
 import { END, refresh, step } from "../commands/plan/eventLog";
 import { place, pulumiPreviews, useStandIns } from "./standIns";
@@ -122,7 +122,7 @@ test("pvc list", async () => {
   writeState({ cluster });
   const own = { ...SNAPSHOT, id: "6e2d3c1b", content: { files: 3, bytes: 8 } };
   const all = [SNAPSHOT, own];
-  jest.mocked(readClaimHistory).mockResolvedValue({ all, own: [own], unrestored: [], foreign: [] });
+  jest.mocked(readPvcHistory).mockResolvedValue({ all, own: [own], unrestored: [], foreign: [] });
   const backups = [
     { ...SNAPSHOT, files: null, bytes: null, isComplete: null, isOfPresentVolume: false },
     { id: own.id, files: 3, bytes: 8, isOfPresentVolume: true },
@@ -143,7 +143,7 @@ test("pvc files", async () => {
     .mocked(findLastBackup)
     .mockResolvedValue({ from: CLAIM, snapshot: { ...SNAPSHOT, storedAs: CLAIM }, history });
   const files = [{ path: "db", type: "file", bytes: 8, modified: SNAPSHOT.time }];
-  jest.mocked(withClaimRestic).mockResolvedValue(files);
+  jest.mocked(withPvcRestic).mockResolvedValue(files);
   expect(await runWithJson("pvc", "files", "shop/data", "db")).toEqual({
     code: 0,
     json: { claim: "shop/data", snapshot: SNAPSHOT.id, files },

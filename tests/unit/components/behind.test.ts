@@ -7,7 +7,11 @@ import * as pulumi from "@pulumi/pulumi";
 import { stringify } from "yaml";
 import { errorText } from "../../../src/base/errors";
 import { findNewerFluxCommit } from "../../../src/clients/flux/followed";
-import { ROLL_BACK_VARIABLE, findNewerCommit, readCheckoutHead } from "../../../src/clients/git/behind";
+import {
+  ROLL_BACK_VARIABLE,
+  findNewerCommit,
+  readCheckoutHead,
+} from "../../../src/clients/git/behind";
 import { parseKubeObject } from "../../../src/clients/kube/objectClient";
 import type { ObjectApi } from "../../../src/clients/kube/objectClient";
 import { StaleCheckoutGuard } from "../../../components/behind";

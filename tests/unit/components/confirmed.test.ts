@@ -4,7 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import * as pulumi from "@pulumi/pulumi";
 import { z } from "zod";
-import { hasUnconfirmedLoss, writeLossConfirmation } from "../../../src/commands/pulumi/confirmation";
+import {
+  hasUnconfirmedLoss,
+  writeLossConfirmation,
+} from "../../../src/commands/pulumi/confirmation";
 import { confirmationOfPlan } from "../../../src/commands/plan/confirmation";
 import { enforceFluxPlan, bindToPlan } from "../../../components/confirmed";
 import type { PlanInputs } from "../../../components/confirmed";

@@ -4,7 +4,7 @@ import type { RegisterResourceRequest } from "@pulumi/pulumi/proto/resource_pb";
 import { NixClosure } from "../../../components/resources";
 import { CustomResourceBase } from "../../../components/sdk/managed";
 import { knownOutput } from "../../../components/sdk/registration";
-import { claimSiteNames, requireValidSiteArgs } from "../../../components/siteChecks";
+import { reserveSiteNames, requireValidSiteArgs } from "../../../components/siteChecks";
 import type { SiteModel } from "../../../src/site/model";
 import { libraryPage } from "../../../dev/tools/schema/libraryPage";
 import { schemaResources } from "../../../dev/tools/schema/packageSchema";
@@ -57,7 +57,7 @@ describe("a second Site", () => {
     await knownOutput((await registerSite(model)).site.vms);
     const options = parentType ? { parent: new pulumi.ComponentResource(parentType, "p") } : {};
     const site = new pulumi.ComponentResource("pulumi-microvm:components:Site", "b", {}, options);
-    return claimSiteNames(site, "b", second);
+    return reserveSiteNames(site, "b", second);
   }
 
   test("cannot have a cluster too, or the same machines", async () => {

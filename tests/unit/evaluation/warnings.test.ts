@@ -1,7 +1,11 @@
 /** Which lines of an evaluation are warnings, and to which machine they belong. */
 import { parseFlakeOutput } from "../../../src/evaluation/output";
 import type { FlakeOutput } from "../../../src/evaluation/output";
-import { parseNixWarnings, redactWarnings, mergeNixWarnings } from "../../../src/evaluation/warnings";
+import {
+  parseNixWarnings,
+  redactWarnings,
+  mergeNixWarnings,
+} from "../../../src/evaluation/warnings";
 
 test.each([
   ["evaluation warning: old option", ["old option"]],

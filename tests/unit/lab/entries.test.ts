@@ -44,7 +44,9 @@ test.each([
 
 describe("dev/tools/compile", () => {
   const program = join(checkout, "dev", "tools", "compile");
-  const outputs = ["src/site/a.js", "src/site/a.d.ts", "src/cli/a.js", "src/cli/a.d.ts"].map((one) => `bin/${one}`);
+  const outputs = ["src/site/a.js", "src/site/a.d.ts", "src/cli/a.js", "src/cli/a.d.ts"].map(
+    (one) => `bin/${one}`,
+  );
 
   beforeEach(() => {
     const files = ["index.ts", "tsconfig.json", "package-lock.json", "src/provider/scripts/a.sh"];

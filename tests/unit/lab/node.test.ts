@@ -1,4 +1,6 @@
-/** dev/support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs. */
+/**
+ * dev/support/prepare.sh provides a Node that is new enough. npm and the machine's Node are stubs.
+ */
 import { execFile, spawnSync } from "node:child_process";
 import {
   existsSync,

@@ -264,7 +264,7 @@ export class ClusterStandIn implements MemberAccess {
     listPods: () => Promise.resolve(this.pods),
     listBudgets: () => Promise.resolve([]),
     listVolumes: () => Promise.resolve([]),
-    listDeletedClaims: () => Promise.resolve([]),
+    listDeletedPvcs: () => Promise.resolve([]),
     retainVolumesHeldOn: () => Promise.resolve([]),
     askForReplacement: () => Promise.resolve({ verdict: "admitted" }),
     listObjects: () => Promise.resolve([]),

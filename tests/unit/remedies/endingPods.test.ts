@@ -3,7 +3,7 @@ import { ProviderError, errorText } from "../../../src/base/errors";
 import type { Admission } from "../../../src/clients/kube/admission";
 import { KubeClient } from "../../../src/clients/kube/client";
 import { NOTHING_CONFIRMED } from "../../../src/contract/confirmation";
-import type { DeletedClaim } from "../../../src/pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../../src/pvcs/contract/deletedPvcs";
 import { planRestart, restartVms } from "../../../src/provider/commands/restart";
 import { drainHost } from "../../../src/provider/rollout/hostDrain";
 import { operatorOf } from "../../remedies/cluster/common";
@@ -19,7 +19,7 @@ const ALONE = members("kc1", "kw1");
 const TWO = members("kc1", "kw1", "kw2");
 const RESTART = { "vms.kw1.restart": "now" };
 
-const CLAIM: DeletedClaim = { name: "default/data", uid: "1", volume: "pvc-1", isErased: true };
+const CLAIM: DeletedPvc = { name: "default/data", uid: "1", volume: "pvc-1", isErased: true };
 const QUOTA: Admission = { verdict: "refused", by: "quota", message: "full", webhook: undefined };
 
 /** Runs one pod with a PVC on kw1. The test changes what the cluster says about it. */
@@ -38,7 +38,7 @@ async function siteWithApp(site: Site) {
   return {
     operator,
     admission: jest.spyOn(kube, "askForReplacement").mockResolvedValue({ verdict: "admitted" }),
-    deleted: jest.spyOn(kube, "listDeletedClaims").mockResolvedValue([]),
+    deleted: jest.spyOn(kube, "listDeletedPvcs").mockResolvedValue([]),
     expectUntouched: (): void => {
       expect(evict).not.toHaveBeenCalled();
       expect(boots).not.toHaveBeenCalledWith("kw1");
@@ -77,7 +77,7 @@ test.each([...DRAINS, ["a stop of the cluster", TWO, CLUSTER_STOP]])(
     expect(operator.stack.warnings.join("\n")).toMatch(documented("deleted PVC"));
     await expect(operator.upWithoutPreview(edited)).rejects.toThrow(documented("deleted PVC"));
     const removals = new Proxy({}, { get: () => ({}) });
-    const confirm = (claim: DeletedClaim): void => {
+    const confirm = (claim: DeletedPvc): void => {
       operator.stack.confirmation = { ...NOTHING_CONFIRMED, removals, claims: [claim] };
     };
     for (const other of [{ uid: "of an earlier PVC" }, { isErased: false }]) {

@@ -1,7 +1,10 @@
 /** Sweeps the ending of commands, through `restart` and the end of `recover`: tests/sweep. */
 import { openSiteAndEnd } from "../../../src/commands/ending/ending";
 import { restartCommand } from "../../../src/commands/machines/restart";
-import { findDataStillMissing, selectLostClaims } from "../../../src/recovery/commands/recover/pvcSteps";
+import {
+  findDataStillMissing,
+  selectLostPvcs,
+} from "../../../src/recovery/commands/recover/pvcSteps";
 import { describeRecoveryEnding } from "../../../src/recovery/commands/recover/result";
 import { withSiteHosts } from "../../../src/commands/stack/siteHosts";
 import { statusCommand } from "../../../src/commands/status/command";
@@ -114,7 +117,7 @@ describe("the end of recover", () => {
         plan: { claims: [], facts, losses: {} },
         record: { owed: [] },
       };
-      const lost = await withSiteHosts(recovery, (context) => selectLostClaims(context, recovery));
+      const lost = await withSiteHosts(recovery, (context) => selectLostPvcs(context, recovery));
       const { findings } = await findDataStillMissing(recovery, { ...lost, failures: new Map() });
       const outcome = { failures: findings, areAppsReady: true };
       const ending = describeRecoveryEnding("test", recovery.plan, outcome);

@@ -8,7 +8,10 @@ import { Struct } from "google-protobuf/google/protobuf/struct_pb";
 import { EngineService } from "@pulumi/pulumi/proto/engine_grpc_pb";
 import { ResourceProviderClient } from "@pulumi/pulumi/proto/provider_grpc_pb";
 import * as pb from "@pulumi/pulumi/proto/provider_pb";
-import { decodeProtobufStruct, encodeProtobufStruct } from "../../../../src/provider/protocol/struct";
+import {
+  decodeProtobufStruct,
+  encodeProtobufStruct,
+} from "../../../../src/provider/protocol/struct";
 import { SecretValue } from "../../../../src/base/wire";
 import type { WireMap } from "../../../../src/base/wire";
 import type { ApiServer } from "../../kubernetes/apiServer";

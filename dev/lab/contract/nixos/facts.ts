@@ -1,5 +1,9 @@
 /** What the checks know about a site. real.ts and lab.ts are the two sources. */
-import { parseFlakeOutput, type FlakeOutput, type Machine } from "../../../../src/evaluation/output";
+import {
+  parseFlakeOutput,
+  type FlakeOutput,
+  type Machine,
+} from "../../../../src/evaluation/output";
 import type { Site, SiteMachine } from "./sites";
 
 export interface Unit {

@@ -2,7 +2,10 @@
 import { existsSync, readFileSync, readdirSync, readlinkSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { parseRunnerCommand, parseVmmArguments } from "../../../../src/commands/setup/init/import/vmm";
+import {
+  parseRunnerCommand,
+  parseVmmArguments,
+} from "../../../../src/commands/setup/init/import/vmm";
 import { holds, matches, same, type Report } from "../report";
 import type { Guest } from "./facts";
 

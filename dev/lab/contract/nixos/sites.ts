@@ -76,7 +76,11 @@ export function variants(): Site {
       services.userborn.enable = true;
       users.mutableUsers = false;
     };`;
-  return siteOf("variants", read(join("dev", "lab", "contract", "nixos", "variants.yaml")), modules);
+  return siteOf(
+    "variants",
+    read(join("dev", "lab", "contract", "nixos", "variants.yaml")),
+    modules,
+  );
 }
 
 const SETUPS = join("dev", "lab", "contract", "nixos", "setups");

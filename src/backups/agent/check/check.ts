@@ -13,31 +13,23 @@
 import { z } from "zod";
 import { takeReading } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
-import {
-  CHECK_RESULT_API,
-  readCheckResult,
-  readClusterUpload,
-} from "../../clients/check";
-import type {
-  BackupCheckFault,
-  BackupCheckResult,
-  CheckedRepository,
-} from "../../clients/check";
+import { CHECK_RESULT_API, readCheckResult, readClusterUpload } from "../../clients/check";
+import type { BackupCheckFault, BackupCheckResult, CheckedRepository } from "../../clients/check";
 import { isBackupFromFuture } from "../../clients/history";
 import { readRepositoryIds } from "../../clients/installation";
 import type { InstalledBackups } from "../../clients/installation";
-import { judgeClaimBackups, judgeClusterBackup } from "../../clients/judge";
+import { judgePvcBackups, judgeClusterBackup } from "../../clients/judge";
 import type { StoredSnapshot } from "../../clients/receipts";
 import type { Restic } from "../../clients/restic";
 import {
-  chooseClaimSnapshotsToForget,
+  choosePvcSnapshotsToForget,
   chooseClusterSnapshotsToForget,
 } from "../../clients/retention";
 import { ONE_PAGE } from "../../../clients/kube/objectClient";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
 import {
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   patchObject,
   pvcTitle,
 } from "../../../clients/kube/volumes";
@@ -45,7 +37,7 @@ import { listOwedData } from "../../../pvcs/clients/owed/records";
 import { CLUSTER_REPOSITORY_END, SITE_REPOSITORY_END } from "../../contract/backups";
 import type { BackupRetention } from "../../contract/backups";
 import { CLUSTER_RESTORED_ANNOTATION } from "../../../recovery/contract/vmMarks";
-import { isClaimsDamage } from "./damage";
+import { isPvcsDamage } from "./damage";
 import { findDiskFaults } from "./disks";
 import { findMissedMembers } from "./members";
 import { callMonitor } from "./monitor";
@@ -110,7 +102,7 @@ export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheck
   if (!result.faults.some(({ kind }) => REPEATS_SHARE.includes(kind))) result.nextShare += 1;
   // The backups rely on this fault, so an outage of the bucket must not clear it.
   if (!check.hasReadClaims) {
-    result.faults.unshift(...(last?.faults.filter(isClaimsDamage) ?? []));
+    result.faults.unshift(...(last?.faults.filter(isPvcsDamage) ?? []));
   }
   result.faults = result.faults.slice(0, MAX_FAULTS).map(shortenCause);
   result.time = new Date().toISOString();
@@ -128,9 +120,9 @@ async function checkClaimBackups(check: Check): Promise<void> {
   if (!(await openRepository(check, restic))) return;
   // The snapshots come first. Otherwise, a volume that is restored meanwhile has a second writer.
   const snapshots = await restic.listSnapshots();
-  const claims = await listVolumeClaims(objects);
+  const claims = await listPvcs(objects);
   const volumes = await listPersistentVolumes(objects);
-  const { faults = [] } = judgeClaimBackups({ settings, claims, volumes, snapshots }, Date.now());
+  const { faults = [] } = judgePvcBackups({ settings, claims, volumes, snapshots }, Date.now());
   const owed = (await listOwedData(objects)).map(({ claim }) => pvcTitle(claim));
   result.faults.push(
     ...owed.map((claim) => ({ kind: "unbound", claim }) as const),
@@ -142,7 +134,7 @@ async function checkClaimBackups(check: Check): Promise<void> {
   if (!isIntact || faults.some(({ kind }) => kind === "writer")) return;
   const bound = new Set(claims.map(({ spec }) => spec.volumeName));
   await pruneIfDue(check, "claims", restic, (all, retention) =>
-    chooseClaimSnapshotsToForget(all, bound, retention, Date.now()),
+    choosePvcSnapshotsToForget(all, bound, retention, Date.now()),
   );
 }
 

@@ -7,7 +7,7 @@ import type { BackupCheckFault } from "../../clients/check";
 import type { Worker } from "../worker";
 import { findDamage } from "./repository";
 
-export const isClaimsDamage = (fault: BackupCheckFault): boolean =>
+export const isPvcsDamage = (fault: BackupCheckFault): boolean =>
   fault.kind === "damaged" && fault.repository === "claims";
 
 /** While the check reports damage, it reads the snapshot back. Undefined if that is intact. */
@@ -16,7 +16,7 @@ export async function findDamageInBackup(
   snapshot: string,
 ): Promise<{ fault: "damaged"; cause: string } | undefined> {
   const isSuspect = await readCheckResult(objects).then(
-    (result) => result?.faults.some(isClaimsDamage) === true,
+    (result) => result?.faults.some(isPvcsDamage) === true,
     () => true,
   );
   if (!isSuspect) return undefined;

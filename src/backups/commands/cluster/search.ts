@@ -3,8 +3,8 @@ import { createWriteStream, existsSync, writeFileSync } from "node:fs";
 import { copyFile } from "node:fs/promises";
 import { homedir } from "node:os";
 import { basename, join } from "node:path";
-import type { ClaimSnapshot, StoredSnapshot } from "../../clients/receipts";
-import { listBackedUpClaims } from "../../clients/renames";
+import type { PvcSnapshot, StoredSnapshot } from "../../clients/receipts";
+import { listBackedUpPvcs } from "../../clients/renames";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { CLUSTER_REPOSITORY_END } from "../../contract/backups";
@@ -221,33 +221,33 @@ export async function verifyWithAnyKey(
   throw new BackupKeyError(what, ADD_KEY_REMEDY, true);
 }
 
-export interface ClaimBackupsInBucket {
+export interface PvcBackupsInBucket {
   /** By NAMESPACE/NAME, the oldest first. */
-  snapshots: Map<string, ClaimSnapshot[]>;
+  snapshots: Map<string, PvcSnapshot[]>;
   /** The bucket could not be read, and the user goes on without it. */
   isBucketUnread: boolean;
 }
 
 /** `volumes` tell of a rename that no backup has recorded yet. */
-export async function listClaimBackups(
+export async function listPvcBackups(
   search: BackupSearch,
   volumes: readonly PersistentVolume[] = [],
-): Promise<ClaimBackupsInBucket> {
+): Promise<PvcBackupsInBucket> {
   try {
     const repository = await openRepository(search);
-    return { snapshots: sortByClaim(repository?.snapshots ?? [], volumes), isBucketUnread: false };
+    return { snapshots: sortByPvc(repository?.snapshots ?? [], volumes), isBucketUnread: false };
   } catch (error) {
     passOver(search, error);
     return { snapshots: new Map(), isBucketUnread: true };
   }
 }
 
-/** Leaves out the claims of which the bucket has only receipts. */
-export function sortByClaim(
+/** Leaves out the PVCs of which the bucket has only receipts. */
+export function sortByPvc(
   all: readonly StoredSnapshot[],
   volumes: readonly PersistentVolume[] = [],
-): Map<string, ClaimSnapshot[]> {
+): Map<string, PvcSnapshot[]> {
   return new Map(
-    listBackedUpClaims(all, volumes).map(({ name, snapshots }) => [pvcTitle(name), snapshots]),
+    listBackedUpPvcs(all, volumes).map(({ name, snapshots }) => [pvcTitle(name), snapshots]),
   );
 }

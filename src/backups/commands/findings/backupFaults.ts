@@ -4,16 +4,19 @@ import { formatSnapshotTime } from "../../clients/history";
 import type { BackupReceipt } from "../../clients/receipts";
 import { adviseOnBucket } from "../../clients/resticErrors";
 import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../contract/backups";
-import { CLAIM_BACKUPS_PAGE } from "../../contract/pvcBackups";
+import { PVC_BACKUPS_PAGE } from "../../contract/pvcBackups";
 import { ownCommand } from "../../../contract/commands";
 import { describeDiskShortage } from "../../../contract/diskRoom";
 import type { FaultAndRemedy } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
 import { plural, shortList } from "../../../contract/plural";
-import { claimsSubcommand } from "../../../pvcs/commands/status/rows";
+import { pvcsSubcommand } from "../../../pvcs/commands/status/rows";
 import { MAX_FINDING_NAMES, asFault } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
-import { explainLostPaths, explainPathsInMemory } from "../../../commands/status/findings/hostPaths";
+import {
+  explainLostPaths,
+  explainPathsInMemory,
+} from "../../../commands/status/findings/hostPaths";
 import { SWITCH_OFF_SECOND_CLUSTER, explainSecondWriter } from "./twoLines";
 
 export const BACKUP_CHECK = "check of the backups";
@@ -22,12 +25,12 @@ const CLUSTER = "backup of the cluster";
 const BUCKET = "store of the backups";
 const AGAIN = `Then check again: ${ownCommand("pvc check")}`;
 const EXCLUDE = `If it needs no backup, add the annotation ${BACKUP_ANNOTATION}: "false" to it.`;
-const REPAIR = `Repair the repository: ${CLAIM_BACKUPS_PAGE}#repair-a-damaged-repository`;
+const REPAIR = `Repair the repository: ${PVC_BACKUPS_PAGE}#repair-a-damaged-repository`;
 const XFS = `${DOCS}/operations.md#give-local-volumes-another-disk`;
-const DUMP = `the app write a dump, and exclude its live files: ${CLAIM_BACKUPS_PAGE}#databases`;
+const DUMP = `the app write a dump, and exclude its live files: ${PVC_BACKUPS_PAGE}#databases`;
 
 const backUp = (claims: readonly string[]): string =>
-  claimsSubcommand("backup", [...new Set(claims.map((claim) => claim.replace(/\/.*/, "")))]);
+  pvcsSubcommand("backup", [...new Set(claims.map((claim) => claim.replace(/\/.*/, "")))]);
 
 type AttemptResult = Pick<BackupReceipt, "result" | "fault" | "cause">;
 
@@ -37,7 +40,7 @@ export function explainBackupFault(claim: string, attempt: AttemptResult): Fault
   const [meaning, ...remedy] = describeAttempt(attempt);
   const verdict = result === "failed" ? "has failed" : "is incomplete";
   const what = [`The last backup of ${claim} ${verdict}.`, meaning, cause];
-  const repeat = `To back it up again: ${claimsSubcommand("backup", [claim])}`;
+  const repeat = `To back it up again: ${pvcsSubcommand("backup", [claim])}`;
   return { what: what.filter(Boolean).join("\n"), remedy: [...remedy, repeat].join("\n") };
 }
 
@@ -115,17 +118,17 @@ function explainFault(fault: Exclude<BackupCheckFault, { kind: "overdue" }>): St
         `${fault.claim} has a new volume, without the data of its backup of ` +
           `${formatSnapshotTime(fault.time)}.`,
         fault.released === undefined
-          ? `To get its data back:\n${claimsSubcommand("restore", [fault.claim])}`
+          ? `To get its data back:\n${pvcsSubcommand("restore", [fault.claim])}`
           : "To give it its former volume back:\n" +
               ownCommand(`reattach ${fault.released} --pvc ${fault.claim}`),
-        `Or keep the present data:\n${claimsSubcommand("accept", [fault.claim])}`,
+        `Or keep the present data:\n${pvcsSubcommand("accept", [fault.claim])}`,
       );
     case "unbound":
       return asFault(
         "data",
         `data of ${fault.claim}`,
         `${fault.claim} has backups, but no volume.`,
-        `To get its data back:\n${claimsSubcommand("restore", [fault.claim])}`,
+        `To get its data back:\n${pvcsSubcommand("restore", [fault.claim])}`,
         "If you no longer need it, delete the PVC.",
       );
     case "writer":

@@ -1,4 +1,4 @@
-/** Finds the backups of claims that fail, are overdue, or were not restored. Pure. */
+/** Finds the backups of PVCs that fail, are overdue, or were not restored. Pure. */
 import { knownRows, knownValue } from "../../../base/reading";
 import type { JudgedFault } from "../../clients/judge";
 import { BACKUP_ANNOTATION } from "../../contract/backups";
@@ -6,20 +6,20 @@ import { ownCommand } from "../../../contract/commands";
 import { plural, shortList } from "../../../contract/plural";
 import { explainCheckFaults } from "./backupFaults";
 import {
-  claimRowNames,
-  claimsSubcommand,
-  joinClaimRows,
+  pvcRowNames,
+  pvcsSubcommand,
+  joinPvcRows,
   mayHaveUnseenBackups,
-  owedClaimNames,
+  owedPvcNames,
 } from "../../../pvcs/commands/status/rows";
 import { MAX_FINDING_NAMES, asNote } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
 import type { ObservedStack } from "../../../commands/status/findings/observedStack";
 
-export function findClaimBackupFaults({ apps }: ObservedStack): StackFinding[] {
+export function findPvcBackupFaults({ apps }: ObservedStack): StackFinding[] {
   const { faults = [] } = knownValue(apps?.backups) ?? {};
   const gone = knownRows(apps?.claims).flatMap(({ claim, data }) => (data === "gone" ? claim : []));
-  const owed = owedClaimNames(apps);
+  const owed = owedPvcNames(apps);
   // claimData.ts names the cause of these faults.
   const followsFromData = (one: JudgedFault): boolean =>
     "claim" in one &&
@@ -34,14 +34,14 @@ export function findClaimBackupFaults({ apps }: ObservedStack): StackFinding[] {
 }
 
 /** The PVCs that have neither a backup nor an exclusion, unless another finding says why. */
-export function findUnsavedClaims({ apps, giteaClaim }: ObservedStack): StackFinding[] {
+export function findUnsavedPvcs({ apps, giteaClaim }: ObservedStack): StackFinding[] {
   if (apps === undefined || mayHaveUnseenBackups(apps)) return [];
   const backups = knownValue(apps.backups);
   const withFault = (backups?.faults ?? []).flatMap((one) => ("claim" in one ? one.claim : []));
   // `up` fills Gitea again.
   const leftOut = [giteaClaim, ...withFault, ...knownRows(apps.excludedClaims)];
-  const unsaved = claimRowNames(
-    joinClaimRows(apps).filter(
+  const unsaved = pvcRowNames(
+    joinPvcRows(apps).filter(
       ({ claim, data, state, newest }) =>
         !newest && state !== "excluded" && data !== "gone" && !leftOut.includes(claim),
     ),
@@ -50,7 +50,7 @@ export function findUnsavedClaims({ apps, giteaClaim }: ObservedStack): StackFin
   const object = unsaved.length === 1 ? unsaved.join() : plural(unsaved.length, "PVC");
   const names = shortList(MAX_FINDING_NAMES, unsaved);
   if (backups !== undefined) {
-    const remedy = `To make one now: ${claimsSubcommand("backup", [])}`;
+    const remedy = `To make one now: ${pvcsSubcommand("backup", [])}`;
     return [asNote("unsaved", object, `The bucket has no backup of ${names} yet.`, remedy)];
   }
   return [

@@ -1,7 +1,7 @@
 /** The finding for a PVC that two clusters back up, each with its own volume. Pure. */
 import { formatSnapshotTime } from "../../clients/history";
 import type { JudgedFault } from "../../clients/judge";
-import { claimsSubcommand } from "../../../pvcs/commands/status/rows";
+import { pvcsSubcommand } from "../../../pvcs/commands/status/rows";
 import { asFault } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
 
@@ -24,10 +24,10 @@ export function explainSecondWriter(fault: JudgedFault & { kind: "writer" }): St
       "Its backups do not count here, but may have writes that this cluster lacks.",
     ].join("\n"),
     SWITCH_OFF_SECOND_CLUSTER,
-    `Then, to keep the present data:\n${claimsSubcommand("accept", [claim])}`,
+    `Then, to keep the present data:\n${pvcsSubcommand("accept", [claim])}`,
     other === undefined
-      ? `To see all backups:\n${claimsSubcommand("list", [claim])}`
+      ? `To see all backups:\n${pvcsSubcommand("list", [claim])}`
       : "To take the other data instead:\n" +
-          claimsSubcommand("restore", [claim, "--snapshot", other.snapshot.slice(0, 8)]),
+          pvcsSubcommand("restore", [claim, "--snapshot", other.snapshot.slice(0, 8)]),
   );
 }

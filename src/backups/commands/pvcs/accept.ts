@@ -12,7 +12,7 @@ import type { PvcName } from "../../../clients/kube/volumes";
 import { handOverOwedData } from "../../../pvcs/clients/owed/handOver";
 import { listOwedData } from "../../../pvcs/clients/owed/records";
 import type { OwedRecord } from "../../../pvcs/clients/owed/records";
-import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE } from "../../contract/pvcBackups";
+import { PVC_ACCEPTED, PVC_DATA_SINCE } from "../../contract/pvcBackups";
 import { ownCommand } from "../../../contract/commands";
 import { describeDataSource, dueVolume } from "../../../pvcs/contract/owedData";
 import { CliError, EXIT } from "../../../commands/terminal/errors";
@@ -20,16 +20,16 @@ import type { ExitCode } from "../../../commands/terminal/errors";
 import { askYesNo } from "../../../commands/terminal/question";
 import type { StackFlags } from "../../../commands/terminal/target";
 import type { Terminal } from "../../../commands/terminal/terminal";
-import { withClaims } from "./command";
+import { withPvcs } from "./command";
 import { findVolumeToKeep, giveUpOwedData } from "../../../pvcs/commands/settle";
-import type { ClaimWork, ClaimWorkWithHosts } from "../../../pvcs/commands/work";
+import type { PvcWork, PvcWorkWithHosts } from "../../../pvcs/commands/work";
 
-export function claimsAcceptCommand(
+export function pvcAcceptCommand(
   terminal: Terminal,
   names: readonly PvcName[],
   flags: StackFlags & { yes?: boolean },
 ): Promise<ExitCode> {
-  return withClaims(terminal, flags, async (work) => {
+  return withPvcs(terminal, flags, async (work) => {
     const titles = names.map(pvcTitle);
     const owed = (await listOwedData(work.objects)).filter(({ claim }) =>
       titles.includes(pvcTitle(claim)),
@@ -56,7 +56,7 @@ export function claimsAcceptCommand(
 }
 
 async function describeEmptyStarts(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   records: readonly OwedRecord[],
 ): Promise<string[]> {
   const lines: string[] = [];
@@ -69,13 +69,13 @@ async function describeEmptyStarts(
   return lines;
 }
 
-async function hasItsData({ objects }: ClaimWork, record: OwedRecord): Promise<boolean> {
+async function hasItsData({ objects }: PvcWork, record: OwedRecord): Promise<boolean> {
   const claim = await getPvc(objects, record.claim);
   return claim !== undefined && claim.spec.volumeName === dueVolume(record);
 }
 
 /** If a command was killed after all had got their data, the app may have written to that. */
-async function endWait(work: ClaimWorkWithHosts, records: readonly OwedRecord[]): Promise<void> {
+async function endWait(work: PvcWorkWithHosts, records: readonly OwedRecord[]): Promise<void> {
   const areHandedOver = (await Promise.all(records.map((one) => hasItsData(work, one)))).every(
     Boolean,
   );
@@ -84,7 +84,7 @@ async function endWait(work: ClaimWorkWithHosts, records: readonly OwedRecord[])
 
 /** Lets the judge and the next receipts know of the choice. Returns whether it has a volume. */
 async function recordAcceptance(
-  { objects }: ClaimWork,
+  { objects }: PvcWork,
   name: PvcName,
   hasWaited: boolean,
 ): Promise<boolean> {
@@ -95,13 +95,13 @@ async function recordAcceptance(
     const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
     throw new ProviderError("input", what, `To list the PVCs, run: ${ownCommand("status")}`);
   }
-  const accepted = { [CLAIM_ACCEPTED]: new Date().toISOString() };
+  const accepted = { [PVC_ACCEPTED]: new Date().toISOString() };
   if (claim) await patchObject(objects, pvcApiPath(name), { metadata: { annotations: accepted } });
   if (volume === undefined) return false;
   const { annotations: marks, creationTimestamp } = volume.metadata;
   const annotations = {
     ...accepted,
-    [CLAIM_DATA_SINCE]: marks[CLAIM_DATA_SINCE] ?? creationTimestamp,
+    [PVC_DATA_SINCE]: marks[PVC_DATA_SINCE] ?? creationTimestamp,
   };
   await patchObject(objects, pvApiPath(volume), { metadata: { annotations } });
   return true;

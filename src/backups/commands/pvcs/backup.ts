@@ -3,16 +3,16 @@ import { printable } from "../../../base/printable";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { withRemedyBelow } from "../../../contract/faults";
 import { shortList } from "../../../contract/plural";
-import { backUpClaims } from "../../provider/pvcs";
+import { backUpPvcs } from "../../provider/pvcs";
 import type { WorkerBackups } from "../../provider/pvcs";
 import { explainBackupFault } from "../findings/backupFaults";
 import type { Terminal } from "../../../commands/terminal/terminal";
-import type { ClaimWork } from "../../../pvcs/commands/work";
+import type { PvcWork } from "../../../pvcs/commands/work";
 
 const MAX_NAMES = 5;
 
 /** Returns the PVCs that have no new, complete backup. */
-export function reportClaimBackups(terminal: Terminal, all: readonly WorkerBackups[]): string[] {
+export function reportPvcBackups(terminal: Terminal, all: readonly WorkerBackups[]): string[] {
   const reportError = (text: string): void =>
     terminal.note(`error: ${text.replace(/\n(?! )/g, "\n  ")}`);
   const outcomes = all.flatMap((one) => one.outcomes).sort((a, b) => (a.claim < b.claim ? -1 : 1));
@@ -38,10 +38,10 @@ export function reportClaimBackups(terminal: Terminal, all: readonly WorkerBacku
 const formatPause = (ms: number): string => `${(Math.ceil(ms / 100) / 10).toFixed(1)} s`;
 
 /** Returns the PVCs that have no new, complete backup. Does nothing without a bucket. */
-export async function backUpClaimsAndReport(
+export async function backUpPvcsAndReport(
   terminal: Terminal,
-  work: ClaimWork,
+  work: PvcWork,
   select: (claim: { metadata: PvcName }) => boolean,
 ): Promise<string[]> {
-  return reportClaimBackups(terminal, (await backUpClaims(work, select)) ?? []);
+  return reportPvcBackups(terminal, (await backUpPvcs(work, select)) ?? []);
 }

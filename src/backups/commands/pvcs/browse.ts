@@ -3,10 +3,10 @@ import { posix } from "node:path";
 import { printable } from "../../../base/printable";
 import { takeReading } from "../../../base/reading";
 import { within } from "../../../base/wait";
-import { describeClaimHistory, formatSnapshotTime } from "../../clients/history";
+import { describePvcHistory, formatSnapshotTime } from "../../clients/history";
 import { readBackupSettings } from "../../clients/installation";
 import { isSnapshotIncomplete } from "../../clients/receipts";
-import type { ClaimSnapshot } from "../../clients/receipts";
+import type { PvcSnapshot } from "../../clients/receipts";
 import { describeBackupRuns } from "../../clients/runs";
 import type { BackupRun } from "../../clients/runs";
 import { pvcTitle } from "../../../clients/kube/volumes";
@@ -25,16 +25,16 @@ import {
   findBackupById,
   findLastBackup,
   listBucketBackups,
-  readClaimHistory,
+  readPvcHistory,
   readNamespaceRuns,
-  withClaimRestic,
+  withPvcRestic,
 } from "./bucket";
 import type { BucketWork } from "./bucket";
 import { fetchBackupFile, listBackupFiles } from "./files";
 import type { BackupFile } from "./files";
 import { requireNewOutput } from "./output";
 import { putBackFiles } from "./putBack";
-import { CLAIM_WORK_SECONDS, withClaimWork } from "../../../pvcs/commands/work";
+import { PVC_WORK_SECONDS, withPvcWork } from "../../../pvcs/commands/work";
 
 /** The cluster only tells which volume each PVC has now, so a command does not wait long for it. */
 const CLUSTER_SECONDS = 15;
@@ -46,14 +46,14 @@ function withBucket(
   use: (work: BucketWork, call: Context) => Promise<void>,
 ): Promise<ExitCode> {
   return withStackCluster(terminal, flags, async ({ context }) => {
-    const call = within(context, CLAIM_WORK_SECONDS);
-    const asked = withClaimWork(within(context, CLUSTER_SECONDS), ({ objects }) =>
+    const call = within(context, PVC_WORK_SECONDS);
+    const asked = withPvcWork(within(context, CLUSTER_SECONDS), ({ objects }) =>
       readBackupSettings(objects),
     );
     const cluster = await takeReading("the cluster", asked);
     call.signal.throwIfAborted();
     if (cluster.isRead) {
-      await withClaimWork(call, (work) => use(work, call));
+      await withPvcWork(call, (work) => use(work, call));
       return EXIT.done;
     }
     terminal.note(`warning: only the bucket is read, and not the cluster: ${cluster.reason}`);
@@ -63,7 +63,7 @@ function withBucket(
 }
 
 /** `name`: a PVC, or a namespace. Without one, it lists each PVC that has backups. */
-export function claimsSnapshotsCommand(
+export function pvcSnapshotsCommand(
   terminal: Terminal,
   name: PvcName | string | undefined,
   flags: StackFlags & JsonFlag,
@@ -101,7 +101,7 @@ async function listAllClaims(work: BucketWork): Promise<Listing> {
 }
 
 async function listClaim(work: BucketWork, name: PvcName): Promise<Listing> {
-  const history = await readClaimHistory(work, name);
+  const history = await readPvcHistory(work, name);
   const backups = history.all.map((one) => ({
     ...toBackupJson(one),
     isOfPresentVolume: work.objects ? history.own.includes(one) : null,
@@ -109,7 +109,7 @@ async function listClaim(work: BucketWork, name: PvcName): Promise<Listing> {
   // Without the cluster, the marks compare each backup with the last one.
   const last = history.all.at(-1)?.receipt?.volume;
   const own = work.objects ? history.own : history.all.filter((b) => b.receipt?.volume === last);
-  const lines = describeClaimHistory({ ...history, own });
+  const lines = describePvcHistory({ ...history, own });
   return { json: { claim: pvcTitle(name), backups }, lines };
 }
 
@@ -130,7 +130,7 @@ async function listNamespace(work: BucketWork, namespace: string): Promise<Listi
 }
 
 /** Null stands for what the backup has not recorded. */
-const toBackupJson = (snapshot: ClaimSnapshot) => ({
+const toBackupJson = (snapshot: PvcSnapshot) => ({
   id: snapshot.id,
   time: snapshot.time,
   files: snapshot.content?.files ?? null,
@@ -138,7 +138,7 @@ const toBackupJson = (snapshot: ClaimSnapshot) => ({
   isComplete: snapshot.receipt ? !isSnapshotIncomplete(snapshot) : null,
 });
 
-export interface ClaimFilesFlags extends StackFlags, JsonFlag {
+export interface PvcFilesFlags extends StackFlags, JsonFlag {
   snapshot?: string;
   output?: string;
   putBack?: boolean;
@@ -146,11 +146,11 @@ export interface ClaimFilesFlags extends StackFlags, JsonFlag {
 }
 
 /** `given`: a path in the PVC. It lists that path, fetches it to `output`, or puts it back. */
-export function claimFilesCommand(
+export function pvcFilesCommand(
   terminal: Terminal,
   name: PvcName,
   given: string,
-  flags: ClaimFilesFlags,
+  flags: PvcFilesFlags,
 ): Promise<ExitCode> {
   const { snapshot: id, output, putBack = false, yes = false } = flags;
   const path = posix.resolve("/", given).slice(1);
@@ -163,7 +163,7 @@ export function claimFilesCommand(
     const { from, snapshot } = await (id
       ? findBackupById(work, id, name)
       : findLastBackup(work, name));
-    const files = await withClaimRestic(work, (restic) =>
+    const files = await withPvcRestic(work, (restic) =>
       listBackupFiles(restic, snapshot, path, output === undefined),
     );
     const backup = `the backup of ${pvcTitle(from)} from ${formatSnapshotTime(snapshot.time)}`;
@@ -175,7 +175,7 @@ export function claimFilesCommand(
     }
     if (putBack) {
       const wanted = { into: name, snapshot, backup, top, files, yes };
-      await withClaimWork(call, (inCluster) => putBackFiles(inCluster, wanted));
+      await withPvcWork(call, (inCluster) => putBackFiles(inCluster, wanted));
       terminal.print(`${pvcTitle(name)} has ${printable(path)} of ${backup}.`);
     } else if (output === undefined) {
       const listed = files.filter((one) => one.path !== "");
@@ -187,7 +187,7 @@ export function claimFilesCommand(
       const what = `${printable(path)} is a ${top.type}, and has no content`;
       throw new CliError(what, EXIT.failed, "Fetch its directory instead.");
     } else {
-      await withClaimRestic(work, (restic) => fetchBackupFile(restic, snapshot, top, output));
+      await withPvcRestic(work, (restic) => fetchBackupFile(restic, snapshot, top, output));
       terminal.print(`${output} has ${printable(path) || "all files"} of ${backup}.`);
     }
   });

@@ -1,16 +1,12 @@
 /** Finds the backups of PVCs in the bucket, also those of PVCs that no longer exist. */
 import { ProviderError } from "../../../base/errors";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
-import {
-  chooseClaimSnapshot,
-  describeClaimHistory,
-  divideClaimHistory,
-} from "../../clients/history";
-import type { ClaimHistory } from "../../clients/history";
+import { choosePvcSnapshot, describePvcHistory, dividePvcHistory } from "../../clients/history";
+import type { PvcHistory } from "../../clients/history";
 import { isSnapshotIncomplete } from "../../clients/receipts";
-import type { ClaimSnapshot } from "../../clients/receipts";
-import { listBackedUpClaims } from "../../clients/renames";
-import type { BackedUpClaim } from "../../clients/renames";
+import type { PvcSnapshot } from "../../clients/receipts";
+import { listBackedUpPvcs } from "../../clients/renames";
+import type { BackedUpPvc } from "../../clients/renames";
 import type { BucketAccess, Restic, ResticPlace } from "../../clients/restic";
 import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../clients/resticErrors";
 import { listBackupRuns } from "../../clients/runs";
@@ -25,15 +21,15 @@ import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { openLocalRestic, openRepositoryAt } from "../bucket";
 import { noBucketError } from "../../../pvcs/commands/work";
-import type { ClaimWork } from "../../../pvcs/commands/work";
+import type { PvcWork } from "../../../pvcs/commands/work";
 
 /** The backups of each PVC that has any, the oldest first. */
-export type BucketBackups = BackedUpClaim[];
+export type BucketBackups = BackedUpPvc[];
 
-/** A `ClaimWork` is one. */
-export interface BucketWork extends Pick<ClaimWork, "agents" | "call"> {
+/** A `PvcWork` is one. */
+export interface BucketWork extends Pick<PvcWork, "agents" | "call"> {
   /** Absent if the cluster does not answer. No PVC has a present volume then. */
-  objects?: ClaimWork["objects"];
+  objects?: PvcWork["objects"];
 }
 
 async function withAccess<T>(
@@ -46,12 +42,12 @@ async function withAccess<T>(
 }
 
 /** Runs work with restic on this machine, in the repository of the PVCs. */
-export const withClaimRestic = <T>(
+export const withPvcRestic = <T>(
   work: BucketWork,
   use: (restic: Restic) => Promise<T>,
 ): Promise<T> => withAccess(work, (access, place) => use(openLocalRestic(access, place)));
 
-const listings = new WeakMap<ClaimWork["agents"], Promise<BucketBackups>>();
+const listings = new WeakMap<PvcWork["agents"], Promise<BucketBackups>>();
 
 /** A command lists the bucket once, however many PVCs it restores. */
 export function listBucketBackups(work: BucketWork): Promise<BucketBackups> {
@@ -66,7 +62,7 @@ async function readBucket(work: BucketWork): Promise<BucketBackups> {
     withAccess(work, (access, place) => openRepositoryAt(access, place, "")),
     work.objects && listPersistentVolumes(work.objects),
   ]);
-  if (exists) return listBackedUpClaims(snapshots, volumes);
+  if (exists) return listBackedUpPvcs(snapshots, volumes);
   const what = `${restic.repository}: ${NO_REPOSITORY_CAUSE}`;
   throw new ProviderError("operation", what, adviseOnBucket(what));
 }
@@ -84,7 +80,7 @@ export async function readNamespaceRuns(work: BucketWork, namespace: string): Pr
 }
 
 /** Throws if the PVC has no backup. */
-export async function readClaimHistory(work: BucketWork, name: PvcName): Promise<ClaimHistory> {
+export async function readPvcHistory(work: BucketWork, name: PvcName): Promise<PvcHistory> {
   const { objects } = work;
   const [all, claim] = await Promise.all([
     listBucketBackups(work),
@@ -94,14 +90,14 @@ export async function readClaimHistory(work: BucketWork, name: PvcName): Promise
   if (found === undefined) throw noBackupError(pvcTitle(name));
   const volumeName = claim?.spec.volumeName;
   const volume = objects && volumeName ? await getPersistentVolume(objects, volumeName) : undefined;
-  return divideClaimHistory(found.snapshots, volume);
+  return dividePvcHistory(found.snapshots, volume);
 }
 
 export interface ChosenBackup {
   /** The PVC whose backup it is. restic may have it under a former name: `storedAs`. */
   from: PvcName;
-  snapshot: ClaimSnapshot;
-  history: ClaimHistory;
+  snapshot: PvcSnapshot;
+  history: PvcHistory;
 }
 
 /**
@@ -117,7 +113,7 @@ export async function findBackupById(
   const ofRuns = listBackupRuns(all, asked.namespace)
     .filter((run) => !run.isInferred && run.id === id)
     .flatMap(({ backups }) => backups.get(asked.name) ?? []);
-  const isWanted = (one: ClaimSnapshot): boolean =>
+  const isWanted = (one: PvcSnapshot): boolean =>
     ofRuns.length > 0 ? ofRuns.includes(one) : one.id.startsWith(id);
   const matches = all.flatMap(({ name, snapshots }) =>
     snapshots.filter(isWanted).map((snapshot) => ({ from: name, snapshot })),
@@ -125,7 +121,7 @@ export async function findBackupById(
   // After a rename, two names have the same backup.
   const found = matches.find(({ from }) => pvcTitle(from) === pvcTitle(asked)) ?? matches[0];
   if (found !== undefined && matches.every(({ snapshot }) => snapshot === found.snapshot)) {
-    return { ...found, history: await readClaimHistory(work, found.from) };
+    return { ...found, history: await readPvcHistory(work, found.from) };
   }
   throw new ProviderError(
     "input",
@@ -136,17 +132,14 @@ export async function findBackupById(
 
 /** The last complete backup of the present volume. If that has none, the one before the loss. */
 export async function findLastBackup(work: BucketWork, from: PvcName): Promise<ChosenBackup> {
-  const history = await readClaimHistory(work, from);
+  const history = await readPvcHistory(work, from);
   const choice =
-    history.own.length > 0 ? chooseOwnBackup(history) : chooseClaimSnapshot(history, true);
+    history.own.length > 0 ? chooseOwnBackup(history) : choosePvcSnapshot(history, true);
   if ("snapshot" in choice) return { from, snapshot: choice.snapshot, history };
   throw chooseBackupError(from, history, choice.doubt, "Repeat the command with --snapshot ID.");
 }
 
-function chooseOwnBackup({
-  own,
-  unrestored,
-}: ClaimHistory): ReturnType<typeof chooseClaimSnapshot> {
+function chooseOwnBackup({ own, unrestored }: PvcHistory): ReturnType<typeof choosePvcSnapshot> {
   if (unrestored.length > 0) return { doubt: "its volume has replaced another one" };
   const snapshot = own.findLast((one) => !isSnapshotIncomplete(one));
   return snapshot === undefined ? { doubt: "none is complete" } : { snapshot };
@@ -154,14 +147,12 @@ function chooseOwnBackup({
 
 export const chooseBackupError = (
   name: PvcName,
-  history: ClaimHistory,
+  history: PvcHistory,
   doubt: string,
   remedy: string,
 ): ProviderError =>
   new ProviderError(
     "input",
-    [`choose the backup of ${pvcTitle(name)}: ${doubt}`, ...describeClaimHistory(history)].join(
-      "\n",
-    ),
+    [`choose the backup of ${pvcTitle(name)}: ${doubt}`, ...describePvcHistory(history)].join("\n"),
     remedy,
   );

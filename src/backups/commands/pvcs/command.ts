@@ -6,7 +6,7 @@ import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
 import { askBackupAgent } from "../../observation/agent";
-import { backUpClaims } from "../../provider/pvcs";
+import { backUpPvcs } from "../../provider/pvcs";
 import type { OpenSite } from "../../../commands/ending/baseline";
 import { withStackCluster } from "../../../commands/stack/cluster";
 import { explainCheckFaults } from "../findings/backupFaults";
@@ -15,37 +15,37 @@ import type { ExitCode } from "../../../commands/terminal/errors";
 import type { StackFlags } from "../../../commands/terminal/target";
 import { printJson } from "../../../commands/terminal/terminal";
 import type { JsonFlag, Terminal } from "../../../commands/terminal/terminal";
-import { reportClaimBackups } from "./backup";
-import { CLAIM_WORK_SECONDS, requireBucket, withClaimWork } from "../../../pvcs/commands/work";
-import type { ClaimWorkWithHosts } from "../../../pvcs/commands/work";
+import { reportPvcBackups } from "./backup";
+import { PVC_WORK_SECONDS, requireBucket, withPvcWork } from "../../../pvcs/commands/work";
+import type { PvcWorkWithHosts } from "../../../pvcs/commands/work";
 
-export function withClaims(
+export function withPvcs(
   terminal: Terminal,
   flags: StackFlags,
-  use: (work: ClaimWorkWithHosts, site: OpenSite) => Promise<ExitCode>,
+  use: (work: PvcWorkWithHosts, site: OpenSite) => Promise<ExitCode>,
 ): Promise<ExitCode> {
   return withStackCluster(terminal, flags, ({ context, state, hosts }) =>
-    withClaimWork(within(context, CLAIM_WORK_SECONDS), (work) =>
+    withPvcWork(within(context, PVC_WORK_SECONDS), (work) =>
       use(work, { terminal, flags, state, hosts }),
     ),
   );
 }
 
 /** `names`: namespaces, and PVCs as NAMESPACE/NAME. Default: all. */
-export function claimsBackupCommand(
+export function pvcBackupCommand(
   terminal: Terminal,
   names: readonly string[],
   flags: StackFlags,
 ): Promise<ExitCode> {
   const isIn = (claim: string, name: string): boolean => `${claim}/`.startsWith(`${name}/`);
-  return withClaims(terminal, flags, async (work) => {
+  return withPvcs(terminal, flags, async (work) => {
     await requireBucket(work);
-    const results = await backUpClaims(
+    const results = await backUpPvcs(
       work,
       ({ metadata }) => names.length === 0 || names.some((name) => isIn(pvcTitle(metadata), name)),
     );
     const claims = results?.flatMap((one) => one.claims) ?? [];
-    const missing = reportClaimBackups(terminal, results ?? []);
+    const missing = reportPvcBackups(terminal, results ?? []);
     const unmatched = names.filter((name) => !claims.some((claim) => isIn(claim, name)));
     if (unmatched.length > 0) {
       const what = `no PVC that has a volume and is not excluded matches ${list(unmatched)}`;
@@ -59,11 +59,11 @@ export function claimsBackupCommand(
 const UNCONFIRMED_CALL =
   "Your URL has answered, but has not confirmed the call. See whether your monitor shows it.";
 
-export function claimsCheckCommand(
+export function pvcCheckCommand(
   terminal: Terminal,
   flags: StackFlags & JsonFlag,
 ): Promise<ExitCode> {
-  return withClaims(terminal, flags, async (work) => {
+  return withPvcs(terminal, flags, async (work) => {
     await requireBucket(work);
     const result = await askBackupAgent(work.agents, { task: "check" }, backupCheckResult);
     const { faults, isUrlCalled, isCallConfirmed } = result;

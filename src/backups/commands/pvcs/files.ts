@@ -4,8 +4,8 @@ import { posix } from "node:path";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { z } from "zod";
-import { claimPathInSnapshot } from "../../clients/receipts";
-import type { ClaimSnapshot } from "../../clients/receipts";
+import { pvcPathInSnapshot } from "../../clients/receipts";
+import type { PvcSnapshot } from "../../clients/receipts";
 import type { Restic } from "../../clients/restic";
 import { fromJson } from "../../../contract/json";
 import { unpackArchiveInto, writeWholeOutput } from "./output";
@@ -28,11 +28,11 @@ const node = z.object({
 /** The path itself, and what it contains. */
 export async function listBackupFiles(
   restic: Restic,
-  { id, storedAs }: ClaimSnapshot,
+  { id, storedAs }: PvcSnapshot,
   path: string,
   isRecursive: boolean,
 ): Promise<BackupFile[]> {
-  const top = claimPathInSnapshot(storedAs.name);
+  const top = pvcPathInSnapshot(storedAs.name);
   const wanted = posix.join(top, path);
   const files: BackupFile[] = [];
   const onLine = (line: string): void => {
@@ -49,11 +49,11 @@ export async function listBackupFiles(
 /** Only its user can read the output. */
 export function fetchBackupFile(
   restic: Restic,
-  { id, storedAs }: ClaimSnapshot,
+  { id, storedAs }: PvcSnapshot,
   { path, type }: BackupFile,
   output: string,
 ): Promise<void> {
-  const wanted = posix.join(claimPathInSnapshot(storedAs.name), path);
+  const wanted = posix.join(pvcPathInSnapshot(storedAs.name), path);
   return writeWholeOutput(output, (part) =>
     type === "dir"
       ? // The paths in the archive begin below the directory that follows the ID.

@@ -2,11 +2,11 @@
 import { ProviderError } from "../../../base/errors";
 import { measureGuestDirectory } from "../../../pvcs/clients/directoryCopy";
 import { localVolumeNode } from "../../../pvcs/clients/localData";
-import { chooseClaimSnapshot } from "../../clients/history";
+import { choosePvcSnapshot } from "../../clients/history";
 import { needsNoBackup } from "../../clients/installation";
 import { chooseBackupRun, describeBackupRuns } from "../../clients/runs";
 import type { BackupRun } from "../../clients/runs";
-import { listPersistentVolumes, listVolumeClaims, pvcTitle } from "../../../clients/kube/volumes";
+import { listPersistentVolumes, listPvcs, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { listOwedData } from "../../../pvcs/clients/owed/records";
 import type { OwedRecord } from "../../../pvcs/clients/owed/records";
@@ -18,14 +18,14 @@ import {
   chooseBackupError,
   findBackupById,
   findLastBackup,
-  readClaimHistory,
+  readPvcHistory,
   readNamespaceRuns,
 } from "./bucket";
 import type { ChosenBackup } from "./bucket";
 import { planNamespaceChange } from "../../../pvcs/commands/change";
 import type { NamespaceChange } from "../../../pvcs/commands/change";
 import { listWorkingNodes } from "../../../pvcs/commands/placement";
-import type { ClaimWorkWithHosts } from "../../../pvcs/commands/work";
+import type { PvcWorkWithHosts } from "../../../pvcs/commands/work";
 import { reachDirectory, requireRoomOnWorkers } from "../../../pvcs/commands/workers";
 import type { NeededRoom } from "../../../pvcs/commands/workers";
 
@@ -41,12 +41,12 @@ export interface RestoreRequest {
   from?: PvcName | undefined;
 }
 
-export interface ClaimRestore extends ChosenBackup {
+export interface PvcRestore extends ChosenBackup {
   claim: PvcName;
 }
 
 export interface RestorePlan extends NamespaceChange {
-  restores: ClaimRestore[];
+  restores: PvcRestore[];
   /** Present for a whole namespace. */
   run?: { chosen: BackupRun; all: BackupRun[] };
   /** The names of the namespace's other PVCs, which keep their data. */
@@ -70,7 +70,7 @@ interface KnownClaim {
 }
 
 export async function planRestore(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   request: RestoreRequest,
 ): Promise<RestorePlan> {
   const { namespace, names } = request;
@@ -101,10 +101,10 @@ export async function planRestore(
   };
 }
 
-async function readNamespace(work: ClaimWorkWithHosts, namespace: string): Promise<KnownClaim[]> {
+async function readNamespace(work: PvcWorkWithHosts, namespace: string): Promise<KnownClaim[]> {
   const { objects } = work;
   const [all, volumes, records] = await Promise.all([
-    listVolumeClaims(objects),
+    listPvcs(objects),
     listPersistentVolumes(objects),
     listOwedData(objects, namespace),
   ]);
@@ -127,7 +127,7 @@ type Choice = Pick<RestorePlan, "restores"> &
 
 /** Without a run, it continues a wait, or else takes the last run before a loss. */
 async function chooseForNamespace(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   { namespace, run: wanted }: RestoreRequest,
   known: readonly KnownClaim[],
 ): Promise<Choice> {
@@ -166,16 +166,16 @@ const chooseRunError = (namespace: string, runs: BackupRun[], doubt: string): Pr
 
 /** The last complete run that has the backup which each lost PVC would get by itself. */
 async function findRunBeforeLoss(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   runs: readonly BackupRun[],
   known: readonly KnownClaim[],
 ): Promise<ReturnType<typeof chooseBackupRun>> {
   const wanted: string[] = [];
   for (const { name, isDataGone } of known) {
     if (!runs.some(({ backups }) => backups.has(name.name))) continue;
-    const history = await readClaimHistory(work, name);
+    const history = await readPvcHistory(work, name);
     if (!isDataGone && history.unrestored.length === 0) continue;
-    const choice = chooseClaimSnapshot(history, isDataGone);
+    const choice = choosePvcSnapshot(history, isDataGone);
     if ("doubt" in choice) return { doubt: `for ${name.name}, ${choice.doubt}` };
     wanted.push(choice.snapshot.id);
   }
@@ -187,7 +187,7 @@ async function findRunBeforeLoss(
 }
 
 async function chooseForClaims(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   request: RestoreRequest,
   known: readonly KnownClaim[],
 ): Promise<Choice> {
@@ -219,7 +219,7 @@ async function chooseForClaims(
 
 /** Undefined if the request names neither a backup nor another PVC. */
 async function findNamedBackup(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   name: PvcName,
   { snapshot: id, from }: RestoreRequest,
 ): Promise<ChosenBackup | undefined> {
@@ -236,12 +236,12 @@ async function findNamedBackup(
 }
 
 async function findBackupBeforeLoss(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   name: PvcName,
   isDataGone: boolean,
 ): Promise<ChosenBackup> {
-  const history = await readClaimHistory(work, name);
-  const choice = chooseClaimSnapshot(history, isDataGone);
+  const history = await readPvcHistory(work, name);
+  const choice = choosePvcSnapshot(history, isDataGone);
   if (!("doubt" in choice)) return { from: name, snapshot: choice.snapshot, history };
   const remedy = `Run: ${ownCommand(`pvc restore ${pvcTitle(name)} --snapshot ID`)}`;
   throw chooseBackupError(name, history, choice.doubt, remedy);
@@ -291,7 +291,7 @@ function requireProvisioned(known: readonly KnownClaim[], name: PvcName): KnownC
 
 /** An app that runs must not stop for a restore that cannot fit. The agent checks all others. */
 async function requireRoom(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   chosen: readonly (KnownClaim & Pick<ChosenBackup, "snapshot">)[],
 ): Promise<void> {
   const working = await listWorkingNodes(work.objects);

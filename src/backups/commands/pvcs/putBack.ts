@@ -2,8 +2,8 @@
 import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { putBackResult } from "../../clients/agent";
-import { placeClaims } from "../../clients/placement";
-import type { ClaimSnapshot } from "../../clients/receipts";
+import { placePvcs } from "../../clients/placement";
+import type { PvcSnapshot } from "../../clients/receipts";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
@@ -12,11 +12,11 @@ import { CliError, EXIT } from "../../../commands/terminal/errors";
 import { askYesNo } from "../../../commands/terminal/question";
 import type { BackupFile } from "./files";
 import { requireBucket } from "../../../pvcs/commands/work";
-import type { ClaimWork } from "../../../pvcs/commands/work";
+import type { PvcWork } from "../../../pvcs/commands/work";
 
 export interface PutBack {
   into: PvcName;
-  snapshot: ClaimSnapshot;
+  snapshot: PvcSnapshot;
   /** The backup, as a message names it. */
   backup: string;
   top: BackupFile;
@@ -26,7 +26,7 @@ export interface PutBack {
   yes: boolean;
 }
 
-export async function putBackFiles(work: ClaimWork, wanted: PutBack): Promise<void> {
+export async function putBackFiles(work: PvcWork, wanted: PutBack): Promise<void> {
   const { into, snapshot, backup, top, files, yes } = wanted;
   const node = await findWorker(work, into);
   const request = {
@@ -52,9 +52,9 @@ export async function putBackFiles(work: ClaimWork, wanted: PutBack): Promise<vo
   throw new CliError(what, EXIT.failed, "Repeat the command.");
 }
 
-async function findWorker(work: ClaimWork, name: PvcName): Promise<string> {
+async function findWorker(work: PvcWork, name: PvcName): Promise<string> {
   const title = pvcTitle(name);
-  const placed = await placeClaims(work.objects, await requireBucket(work));
+  const placed = await placePvcs(work.objects, await requireBucket(work));
   const found = placed.find(({ claim }) => pvcTitle(claim.metadata) === title);
   if (found?.node !== undefined) return found.node;
   const what =

@@ -3,7 +3,7 @@ import { ProviderError, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { parseUrn } from "../../../base/urn";
 import type { RestoreLosses } from "../../clients/agent";
-import { describeClaimHistory, formatSnapshotTime } from "../../clients/history";
+import { describePvcHistory, formatSnapshotTime } from "../../clients/history";
 import { isSnapshotIncomplete } from "../../clients/receipts";
 import { describeBackupRuns } from "../../clients/runs";
 import { pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
@@ -22,13 +22,17 @@ import type { ExitCode } from "../../../commands/terminal/errors";
 import { askYesNo } from "../../../commands/terminal/question";
 import type { StackFlags } from "../../../commands/terminal/target";
 import type { Terminal } from "../../../commands/terminal/terminal";
-import { changeNamespace, describeInterruption, describeNamespaceChange } from "../../../pvcs/commands/change";
-import { withClaims } from "./command";
+import {
+  changeNamespace,
+  describeInterruption,
+  describeNamespaceChange,
+} from "../../../pvcs/commands/change";
+import { withPvcs } from "./command";
 import { planRestore } from "./plan";
-import type { ClaimRestore, RestorePlan, RestoreRequest } from "./plan";
-import type { SettledClaim } from "../../../pvcs/commands/settle";
+import type { PvcRestore, RestorePlan, RestoreRequest } from "./plan";
+import type { SettledPvc } from "../../../pvcs/commands/settle";
 
-export interface ClaimRestoreFlags extends StackFlags {
+export interface PvcRestoreFlags extends StackFlags {
   /** The ID of a run, or a time. */
   to?: string;
   snapshot?: string;
@@ -38,13 +42,13 @@ export interface ClaimRestoreFlags extends StackFlags {
 }
 
 /** `names`: namespaces, and PVCs as NAMESPACE/NAME. */
-export function claimsRestoreCommand(
+export function pvcRestoreCommand(
   terminal: Terminal,
   names: readonly string[],
-  flags: ClaimRestoreFlags,
+  flags: PvcRestoreFlags,
 ): Promise<ExitCode> {
   const requests = toRequests(names, flags);
-  return withClaims(terminal, flags, async (work, site) => {
+  return withPvcs(terminal, flags, async (work, site) => {
     const { urn, signal } = work.call;
     const failed: string[] = [];
     // One namespace must not hold up the others.
@@ -73,7 +77,7 @@ export function claimsRestoreCommand(
     if (!agrees) throw new CliError("nothing was restored", EXIT.usage);
 
     const before = await takeBaseline(site);
-    const settled: SettledClaim[] = [];
+    const settled: SettledPvc[] = [];
     for (const plan of plans) {
       const changing = changeNamespace(work, plan, async (name, losses) => {
         terminal.note(lossesText(name, losses));
@@ -81,13 +85,13 @@ export function claimsRestoreCommand(
       });
       settled.push(...(await attempt(plan.namespace, changing)).flat());
     }
-    for (const line of settled.flatMap(describeSettledClaim)) terminal.print(line);
+    for (const line of settled.flatMap(describeSettledPvc)) terminal.print(line);
     const code = await endCommand(site, { ...describeEnding(settled, failed), before });
     return failed.length > 0 ? EXIT.failed : code;
   });
 }
 
-function toRequests(names: readonly string[], flags: ClaimRestoreFlags): RestoreRequest[] {
+function toRequests(names: readonly string[], flags: PvcRestoreFlags): RestoreRequest[] {
   const { to, snapshot, from } = flags;
   const claims = names.filter((name) => name.includes("/"));
   if ((snapshot ?? from) !== undefined && (names.length > 1 || claims.length === 0)) {
@@ -139,18 +143,18 @@ function describeRun(namespace: string, { chosen, all }: NonNullable<RestorePlan
   return lines.join("\n  ");
 }
 
-function describeClaimRestore({ claim, from, snapshot, history }: ClaimRestore): string {
+function describeClaimRestore({ claim, from, snapshot, history }: PvcRestore): string {
   const newer = history.all.length - 1 - history.all.indexOf(snapshot);
   const origin = pvcTitle(from) === pvcTitle(claim) ? "" : ` of ${pvcTitle(from)}`;
   const head = `${pvcTitle(claim)} gets a new volume with the marked backup${origin}:`;
-  const lines = [[head, ...describeClaimHistory(history, snapshot)].join("\n")];
+  const lines = [[head, ...describePvcHistory(history, snapshot)].join("\n")];
   if (newer > 0) lines.push(`This passes over ${plural(newer, "newer backup")}.`);
   if (isSnapshotIncomplete(snapshot)) lines.push("It lacks files, or is not of one moment.");
   if (!snapshot.receipt) lines.push("Whether it has all files was not recorded.");
   return lines.join("\n  ");
 }
 
-export function describeSettledClaim({ claim, source, replaced, lost }: SettledClaim): string[] {
+export function describeSettledPvc({ claim, source, replaced, lost }: SettledPvc): string[] {
   const released = replaced.length === 0 ? [] : [`  Released: ${list(replaced)}`];
   if (source.kind === "copy") return [`${claim} is on ${source.node}.`, ...released];
   if (source.kind !== "backup") return [`${claim} has ${describeDataSource(source)}.`, ...released];
@@ -163,7 +167,7 @@ export function describeSettledClaim({ claim, source, replaced, lost }: SettledC
 
 /** `failed`: the namespaces whose errors are on the screen. */
 function describeEnding(
-  settled: readonly SettledClaim[],
+  settled: readonly SettledPvc[],
   failed: readonly string[],
 ): Omit<Ending, "before"> {
   const count = `${plural(settled.length, "PVC")} ${settled.length === 1 ? "is" : "are"}`;
@@ -186,7 +190,7 @@ function lossesText(name: PvcName, { lost, items, cause }: RestoreLosses): strin
 
 /** `--yes` agrees to the plan, but not to a loss that the plan did not list. */
 async function acceptsTheRest(
-  { partial, yes }: ClaimRestoreFlags,
+  { partial, yes }: PvcRestoreFlags,
   signal: AbortSignal,
 ): Promise<boolean> {
   if (partial || yes) return partial === true;
@@ -196,7 +200,7 @@ async function acceptsTheRest(
 function damagedBackupError(
   name: PvcName,
   { namespace, restores, run }: RestorePlan,
-  { from, snapshot }: ClaimRestoreFlags,
+  { from, snapshot }: PvcRestoreFlags,
 ): ProviderError {
   const words = run || restores.length === 0 ? [namespace] : restores.map(toTitle);
   if (run !== undefined) words.push("--to", run.chosen.id);
@@ -211,4 +215,4 @@ function damagedBackupError(
   );
 }
 
-const toTitle = ({ claim }: ClaimRestore): string => pvcTitle(claim);
+const toTitle = ({ claim }: PvcRestore): string => pvcTitle(claim);

@@ -69,7 +69,7 @@ export async function storeBucketSecrets(
 }
 
 /** `pulumi-microvm pvc password` */
-export async function claimsPasswordCommand(flags: StackFlags): Promise<void> {
+export async function pvcPasswordCommand(flags: StackFlags): Promise<void> {
   const password = await readConfigValue(flags, BACKUP_SECRETS.password);
   if (password === undefined) {
     const remedy = `To set the backups up, see: ${ownCommand("backup setup --help")}`;

@@ -3,7 +3,7 @@ import { isAbortError } from "../../../base/process";
 import { ownCommand } from "../../../contract/commands";
 import { siteTraits } from "../../../site/traits";
 import { backUpEverything } from "../all";
-import { claimsCheckCommand } from "../pvcs/command";
+import { pvcCheckCommand } from "../pvcs/command";
 import { upCommand } from "../../../commands/deploy/up";
 import { openSiteForBaseline } from "../../../commands/ending/baseline";
 import type { PlannedEffects } from "../../../observation/judge/compare";
@@ -87,5 +87,5 @@ function noteFailure(terminal: Terminal, error: unknown): ExitCode {
 
 async function backUpAndCheck(terminal: Terminal, flags: StackFlags): Promise<ExitCode> {
   const code = await backUpEverything(terminal, flags);
-  return code === EXIT.done ? claimsCheckCommand(terminal, flags) : code;
+  return code === EXIT.done ? pvcCheckCommand(terminal, flags) : code;
 }

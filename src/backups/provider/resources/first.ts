@@ -13,13 +13,9 @@ import {
 import { pause, within } from "../../../base/wait";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { readClusterUpload } from "../../clients/check";
-import {
-  needsNoBackup,
-  readBackupSettings,
-  readRepositoryIds,
-} from "../../clients/installation";
+import { needsNoBackup, readBackupSettings, readRepositoryIds } from "../../clients/installation";
 import type { InstalledBackups } from "../../clients/installation";
-import { listVolumeClaims, pvcTitle } from "../../../clients/kube/volumes";
+import { listPvcs, pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
 import { NO_MONITOR, NO_MONITOR_REMEDY, describeWhatToKeep } from "../../contract/firstBackups";
@@ -29,7 +25,7 @@ import type { Inputs, State } from "../../contract/resources/firstBackups";
 import { openBackupAgents } from "../../observation/agent";
 import { isApiStopped } from "../../../observation/stoppedCluster";
 import { backUpCluster } from "../backups";
-import { backUpClaims } from "../pvcs";
+import { backUpPvcs } from "../pvcs";
 import type { WorkerBackups } from "../pvcs";
 import type { Context, ResourceDefinition } from "../../../provider/lifecycle/resource";
 
@@ -66,7 +62,7 @@ async function saveCluster(context: Context): Promise<Attempt[]> {
 /** Returns the PVCs that need a backup, and still have no volume after the wait. */
 async function awaitVolumes(context: Context, settings: InstalledBackups): Promise<string[]> {
   for (let look = 1; ; look++) {
-    const unbound = (await listVolumeClaims(context.pool.cluster().objects(context)))
+    const unbound = (await listPvcs(context.pool.cluster().objects(context)))
       .filter((claim) => !claim.spec.volumeName && !needsNoBackup(claim, settings))
       .map(({ metadata }) => pvcTitle(metadata));
     if (unbound.length === 0 || look === VOLUME_LOOKS) return unbound;
@@ -88,7 +84,7 @@ async function saveClaims(context: Context, settings: InstalledBackups): Promise
   const unbound = await awaitVolumes(context, settings);
   const objects = context.pool.cluster().objects(context);
   const work = { objects, agents: openBackupAgents(context), call: context };
-  const attempts = ((await backUpClaims(work, () => true)) ?? []).flatMap(attemptsOnWorker);
+  const attempts = ((await backUpPvcs(work, () => true)) ?? []).flatMap(attemptsOnWorker);
   const left = unbound.filter((claim) => !attempts.some(({ name }) => name === claim));
   return [...attempts, ...left.map((name) => ({ name, cause: "it has no volume yet" }))];
 }

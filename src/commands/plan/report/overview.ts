@@ -2,8 +2,8 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
-import { keepDeletedClaimRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describeClaimLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
+import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
 import { formatFluxCounts, isFluxDeletion } from "../../../contract/fluxPlanText";
 import type { ClusterAction } from "../../../contract/notices";
 import { serviceOutageLines } from "../../../contract/outages";
@@ -69,8 +69,8 @@ export function renderPlanOverview(model: PreviewModel): string {
     line("Data lost", lostVolumes(model), Number.POSITIVE_INFINITY),
     ...(model.claimLosses ?? []).map(
       (loss) =>
-        `- **Data lost**: ${code(describeClaimLoss(loss), MAX_OUTAGE_TEXT)}\n` +
-        `  - ${code(keepDeletedClaimRemedy(loss.name), MAX_OUTAGE_TEXT)}`,
+        `- **Data lost**: ${code(describePvcLoss(loss), MAX_OUTAGE_TEXT)}\n` +
+        `  - ${code(keepDeletedPvcRemedy(loss.name), MAX_OUTAGE_TEXT)}`,
     ),
     fluxDataLossItems(model.flux),
     fact("A step of the cluster is blocked", blocked.join("; ")),

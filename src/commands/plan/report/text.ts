@@ -1,7 +1,7 @@
 /** The result of a preview on a terminal. */
 import { isUserResourceUrn } from "../../../base/urn";
-import { keepDeletedClaimRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describeClaimLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
+import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../../contract/fluxPlanText";
 import { plannedEffectLines } from "../../../contract/planLines";
 import type { MachineLine } from "../../../contract/planLines";
@@ -45,8 +45,8 @@ export function formatPlanSummary(
     ...model.problems.map((problem) => problemText(paint("red", "blocked"), problem)),
     ...ofData.map((line, index) => paint(index < losses ? "red" : "yellow", line)),
     ...(model.claimLosses ?? []).flatMap((loss) => [
-      `${paint("red", "data lost")}: ${safeLine(describeClaimLoss(loss), MAX_TEXT)}`,
-      `  ${keepDeletedClaimRemedy(loss.name)}`,
+      `${paint("red", "data lost")}: ${safeLine(describePvcLoss(loss), MAX_TEXT)}`,
+      `  ${keepDeletedPvcRemedy(loss.name)}`,
     ]),
     ...model.unread.map((one) => {
       const isWarning = model.warnings.some(({ text }) => text.startsWith(one.text));

@@ -4,13 +4,20 @@
  */
 import type { SiteModel } from "../../../site/model";
 import type { Path } from "../../../site/parse/issues";
-import { isCopyWorkflow, temporaryRecipe } from "../../../temporaryClusters/commands/init/recipe";
-import { requestedCopyCount } from "../../../temporaryClusters/commands/init/request";
+import {
+  isTemporaryWorkflow,
+  temporaryRecipe,
+} from "../../../temporaryClusters/commands/init/recipe";
+import { requestedClusterCount } from "../../../temporaryClusters/commands/init/request";
 import type { RecipeFlags } from "../../../temporaryClusters/commands/init/request";
 import type { RecipeSteps, SiteRecipe } from "./recipeTypes";
 
 export { RECIPE_KEY_COMMENTS } from "../../../temporaryClusters/commands/init/recipe";
-export { checkRecipeFlags, defaultStackName, requireOwnStacks } from "../../../temporaryClusters/commands/init/request";
+export {
+  checkRecipeFlags,
+  defaultStackName,
+  requireOwnStacks,
+} from "../../../temporaryClusters/commands/init/request";
 export type { RecipeFlags, RecipeSteps, SiteRecipe };
 
 export const PERMANENT_RECIPE: SiteRecipe = {
@@ -24,7 +31,7 @@ export const PERMANENT_RECIPE: SiteRecipe = {
   canForwardPorts: true,
   takenClusterNames: (_preferred, onHosts) => onHosts,
   borrowsApps: false,
-  hasWorkflow: (path) => !isCopyWorkflow(path),
+  hasWorkflow: (path) => !isTemporaryWorkflow(path),
   family: "permanent",
 };
 
@@ -43,7 +50,7 @@ export const requestedRecipe = (
   flags: RecipeFlags,
   file: string,
   model: SiteModel | undefined,
-): SiteRecipe => recipeFor(requestedCopyCount(flags, file, model));
+): SiteRecipe => recipeFor(requestedClusterCount(flags, file, model));
 
 /** The recipe of the site that a host is read for. */
 export const recipeOn = (host: { recipe?: SiteRecipe } | undefined): SiteRecipe =>

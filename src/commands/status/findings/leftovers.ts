@@ -1,13 +1,13 @@
 /** Finds what the disks have of this stack, and the state or the cluster lacks. Pure. */
 import { knownRows } from "../../../base/reading";
-import type { ClaimStatus } from "../../../pvcs/clients/location";
+import type { PvcStatus } from "../../../pvcs/clients/location";
 import { adviseOnDirectories, describeDirectory } from "../../../pvcs/clients/directories";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { shortList } from "../../../contract/plural";
 import { purgeOrphansCommand } from "../../stack/orphans";
 import { foldRows, selectShown } from "./folding";
-import { claimRowNames } from "../../../pvcs/commands/status/rows";
+import { pvcRowNames } from "../../../pvcs/commands/status/rows";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
@@ -71,7 +71,7 @@ function adviseOnOrphans(stack: ObservedStack): string {
     orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
   );
   if (atRisk.length > 0) {
-    const names = shortList(MAX_FINDING_NAMES, claimRowNames(atRisk));
+    const names = shortList(MAX_FINDING_NAMES, pvcRowNames(atRisk));
     return `Keep them until you have checked the data of ${names}: it may be only there.`;
   }
   // The state may be older than the hosts.
@@ -90,7 +90,7 @@ function adviseOnOrphans(stack: ObservedStack): string {
   return lines.join("\n");
 }
 
-function mayHaveOnlyCopy(orphan: Orphan, claim: ClaimStatus, vms: ObservedStack["vms"]): boolean {
+function mayHaveOnlyCopy(orphan: Orphan, claim: PvcStatus, vms: ObservedStack["vms"]): boolean {
   const { storage, place, copy, data, lostWith } = claim;
   // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
   if (storage !== "local") return copy !== "yes";

@@ -4,8 +4,11 @@
  * Each finder judges one subject, and needs no other one to be readable. A finder leaves something
  * out only if another finding names its cause, and that one is then a fault.
  */
-import { findClaimBackupFaults, findUnsavedClaims } from "../../../backups/commands/findings/pvcBackups";
-import { findClaimDataFaults } from "../../../pvcs/commands/status/findings";
+import {
+  findPvcBackupFaults,
+  findUnsavedPvcs,
+} from "../../../backups/commands/findings/pvcBackups";
+import { findPvcDataFaults } from "../../../pvcs/commands/status/findings";
 import { findWrongClock, siteTime } from "./clock";
 import { findClusterBackupFaults } from "../../../backups/commands/findings/clusterBackups";
 import { findDailyCheckFaults } from "../../../backups/commands/findings/dailyCheck";
@@ -26,7 +29,7 @@ import {
 } from "./resources";
 import { findUnreachableServices } from "./services";
 import { findStalls } from "./stalls";
-import { findDeletedClaims, findStuckDeletions } from "./terminating";
+import { findDeletedPvcs, findStuckDeletions } from "./terminating";
 import { findPendingUpgrade } from "./upgrade";
 
 type Finder = (stack: ObservedStack, now: number) => StackFinding[];
@@ -41,11 +44,11 @@ const FINDERS: readonly Finder[] = [
   findResourceTroubles,
   findReportedTroubles,
   findFailedReads,
-  findDeletedClaims,
-  findClaimDataFaults,
+  findDeletedPvcs,
+  findPvcDataFaults,
   findHostPathsInMemory,
-  findClaimBackupFaults,
-  findUnsavedClaims,
+  findPvcBackupFaults,
+  findUnsavedPvcs,
   findUnsavedHostPaths,
   findClusterBackupFaults,
   findDailyCheckFaults,

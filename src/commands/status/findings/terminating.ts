@@ -1,14 +1,14 @@
 /** The findings about objects that are stuck in their deletion. Pure. */
 import { knownRows } from "../../../base/reading";
-import type { TerminatingClaim, TerminatingObject } from "../../../clients/apps/terminating";
-import { keepDeletedClaimRemedy } from "../../../pvcs/clients/deletedPvcs";
+import type { TerminatingPvc, TerminatingObject } from "../../../clients/apps/terminating";
+import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
 import { DOCS } from "../../../contract/manual";
 import { capList, plural, shortList } from "../../../contract/plural";
 import { MAX_FINDING_NAMES, asFault, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
-export function findDeletedClaims({ apps }: ObservedStack): StackFinding[] {
+export function findDeletedPvcs({ apps }: ObservedStack): StackFinding[] {
   return knownRows(apps?.terminatingClaims).map(judgeClaim);
 }
 
@@ -17,10 +17,10 @@ function judgeClaim({
   maskedClaim: claim = title,
   hasVolume,
   pods,
-}: TerminatingClaim): StackFinding {
+}: TerminatingPvc): StackFinding {
   const [namespace = "", name = ""] = claim.split("/");
   const what = [`The PVC ${claim} is deleted, and stays Terminating.`];
-  const remedy = hasVolume ? [keepDeletedClaimRemedy(claim)] : [];
+  const remedy = hasVolume ? [keepDeletedPvcRemedy(claim)] : [];
   if (hasVolume && pods.length > 0) {
     what.push(`It loses its volume when its pods end: ${shortList(MAX_FINDING_NAMES, pods)}`);
   }

@@ -6,7 +6,7 @@ import { sum } from "../../../contract/collections";
 import type { Inputs } from "../../../contract/resources/hypervisor";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
 import { fileSystemOfPath } from "../shared/fileSystems";
-import { claimHolderText } from "./reservations";
+import { tenantText } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 
@@ -145,7 +145,7 @@ function sharesOf({ own, others }: Demand, of: (vm: VmWants) => number): Share[]
     vms.map((vm) => [vm.name, of(vm)] as const).filter(([, mib]) => mib > 0);
   return [
     { perVm: perVm(own) },
-    ...others.map((one) => ({ holder: claimHolderText(one), perVm: perVm(one.vms) })),
+    ...others.map((one) => ({ holder: tenantText(one), perVm: perVm(one.vms) })),
   ];
 }
 
@@ -171,7 +171,7 @@ function totalOf(share: Share | undefined): number {
 const total = (shares: readonly Share[]): number => sum(shares.map(totalOf));
 
 /** The MiB that are left at `path` when all images there are full. Undefined if it is unknown. */
-export function unclaimedDiskMiB(
+export function unreservedDiskMiB(
   facts: HostFacts,
   vms: readonly VmWants[],
   path: string,

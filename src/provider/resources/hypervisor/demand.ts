@@ -15,9 +15,9 @@ import type { VmWants } from "../../../contract/resources/vm";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { VMS_DIRECTORY } from "../../../contract/names";
 import { hasOwnVmRecord } from "../../../observation/stackRecords";
-import { unclaimedDiskMiB, findMemoryShortage } from "./capacity";
+import { unreservedDiskMiB, findMemoryShortage } from "./capacity";
 import type { Demand } from "./capacity";
-import { leavingVms, otherClaims, ownSharedClaim } from "./hostRecords";
+import { leavingVms, otherTenancies, ownSharedTenancy } from "./hostRecords";
 import { withCurrentImagePaths, withoutStoppedVmMemory } from "./reservations";
 import type { HostMemoryReserve, StackReservations } from "./reservations";
 
@@ -34,12 +34,12 @@ type DemandInputs = MemoryReserveKeys & Pick<Inputs, "host" | "wants" | "renamed
  */
 export function collectHostDemand(facts: HostFacts, wanted: DemandInputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
-  const claims = shared ? otherClaims(host, facts, urn) : [];
+  const claims = shared ? otherTenancies(host, facts, urn) : [];
   const { yieldsToOthers } = tenancyRules(wanted);
   const own = yieldsToOthers
     ? withoutStoppedVmMemory([...wants, ...leavingVms(facts, urn, wants)], facts)
     : withoutStoppedVmMemory(wants).map((vm) =>
-        withMemoryAtStart(vm, ownSharedClaim(facts, urn)?.wants ?? []),
+        withMemoryAtStart(vm, ownSharedTenancy(facts, urn)?.wants ?? []),
       );
   return {
     shrinksLater: !yieldsToOthers && memoryOf(own) > memoryOf(wants),
@@ -86,7 +86,7 @@ function bindingReserve(
   const largest = largestReserve(facts, wanted, others);
   if (largest === undefined || !wanted.shared) return largest;
   const had =
-    ownSharedClaim(facts, urn)?.wants ??
+    ownSharedTenancy(facts, urn)?.wants ??
     wanted.wants.filter(({ name }) => hasOwnVmRecord(facts, urn, name));
   return memoryOf(wanted.wants) > memoryOf(had) ? largest : undefined;
 }
@@ -142,7 +142,7 @@ export function freeHostCapacity(facts: HostFacts, wanted: Inputs, urn: string):
   const inSite = (wanted.memoryLimitMiB ?? Infinity) - used(wanted.wants);
   return {
     memoryMiB: Math.max(0, Math.min(onHost, inSite)),
-    diskMiB: unclaimedDiskMiB(facts, vms, VMS_DIRECTORY),
+    diskMiB: unreservedDiskMiB(facts, vms, VMS_DIRECTORY),
   };
 }
 

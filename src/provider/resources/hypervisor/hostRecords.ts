@@ -20,15 +20,15 @@ import type { ClusterAddresses, StackReservations } from "./reservations";
 import type { VmWants } from "../../../contract/resources/vm";
 import { isOfStack, hasOwnVmRecord } from "../../../observation/stackRecords";
 
-export const EXCLUSIVE_CLAIM_NAME = "host";
+export const EXCLUSIVE_TENANCY_NAME = "host";
 const SHARED = "shared-";
 
 /** The name of a stack's shared record. It is a hash: some stack names are not valid file names. */
-export function sharedClaimName(urn: string): string {
+export function sharedTenancyName(urn: string): string {
   return `${SHARED}${sha256(urnStackPrefix(urn)).slice(0, 16)}`;
 }
 
-export function hostClaimText(facts: HostFacts, name: string): string | undefined {
+export function tenancyText(facts: HostFacts, name: string): string | undefined {
   return facts.records.get(`hosts/${name}`);
 }
 
@@ -57,13 +57,13 @@ const reservationsSchema = z.object({
     .optional(),
 });
 type Reservations = z.infer<typeof reservationsSchema>;
-export type HostClaimTerms = Pick<Reservations, "reserveMiB" | "copy"> &
+export type TenancyTerms = Pick<Reservations, "reserveMiB" | "copy"> &
   Pick<OwnershipRecord, "onDestroy"> & { takeovers?: number };
 
 /** Both claims exist if a run was killed while it replaced one of them. */
 function ownClaimTexts(facts: HostFacts, urn: string): string[] {
-  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(urn)]
-    .flatMap((name) => hostClaimText(facts, name) ?? [])
+  return [EXCLUSIVE_TENANCY_NAME, sharedTenancyName(urn)]
+    .flatMap((name) => tenancyText(facts, name) ?? [])
     .filter((text) => isOfStack(text, urn));
 }
 
@@ -86,20 +86,20 @@ function reservationsOf(text: string | undefined): Reservations | undefined {
   return reservationsSchema.safeParse(JSON.parse(text ?? "")).data;
 }
 
-export function ownSharedClaim(facts: HostFacts, urn: string): Reservations | undefined {
-  return reservationsOf(hostClaimText(facts, sharedClaimName(urn)));
+export function ownSharedTenancy(facts: HostFacts, urn: string): Reservations | undefined {
+  return reservationsOf(tenancyText(facts, sharedTenancyName(urn)));
 }
 
 /**
  * The record of a shared claim. A VM that leaves the site is removed at the end of an `up`, after
  * this record is written. Until its own record is gone, it counts as a VM of this stack.
  */
-export function makeSharedClaim(
+export function makeSharedTenancy(
   facts: HostFacts,
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
-  { reserveMiB, copy, onDestroy, takeovers }: HostClaimTerms = {},
+  { reserveMiB, copy, onDestroy, takeovers }: TenancyTerms = {},
   addresses: ClusterAddresses = {},
 ): string {
   const wants = sortVmWants(vms);
@@ -122,7 +122,7 @@ function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): ob
 
 /** The VMs of the stack's claim that are still on the host, but not among `wants`. */
 export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWants[]): VmWants[] {
-  const before = ownSharedClaim(facts, urn);
+  const before = ownSharedTenancy(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
   return [...(before?.wants ?? []), ...(before?.leaving ?? [])].filter(
     ({ name }) => !known.has(name) && hasOwnVmRecord(facts, urn, name),
@@ -134,10 +134,10 @@ export function leaseTerms(
   facts: HostFacts,
   urn: string,
   wanted: Pick<Inputs, "copyOf" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">,
-): HostClaimTerms | undefined {
+): TenancyTerms | undefined {
   const { copyOf: of, cluster, lease: text } = wanted;
   if (of === undefined) return undefined;
-  const before = ownSharedClaim(facts, urn)?.copy;
+  const before = ownSharedTenancy(facts, urn)?.copy;
   const clusters = [...new Set([before?.clusters ?? [], cluster ?? []].flat())];
   if (text === undefined) return { copy: { ...before, of, clusters, lease: before?.lease ?? "" } };
   const lease = Buffer.from(text).toString("base64");
@@ -154,26 +154,26 @@ export function leaseTerms(
 }
 
 /** The reserve and the lease in the stack's own shared claim. */
-export function recordedTerms(facts: HostFacts, urn: string): HostClaimTerms {
-  const { reserveMiB, copy } = ownSharedClaim(facts, urn) ?? {};
+export function recordedTerms(facts: HostFacts, urn: string): TenancyTerms {
+  const { reserveMiB, copy } = ownSharedTenancy(facts, urn) ?? {};
   return { reserveMiB, copy };
 }
 
 /** The holder and the expiry of a copy, for messages. Undefined if the stack is no copy. */
 export function recordedLeaseText(facts: HostFacts, urn: string): string | undefined {
-  const copy = ownSharedClaim(facts, urn)?.copy;
+  const copy = ownSharedTenancy(facts, urn)?.copy;
   return copy && printable(Buffer.from(copy.lease, "base64").toString());
 }
 
 /** Whether the stack's own shared claim states these wants. */
-export function claimMatchesWants(
+export function tenancyMatchesWants(
   facts: HostFacts,
   urn: string,
   vms: readonly VmWants[],
   cluster = "",
   addresses: ClusterAddresses = {},
 ): boolean {
-  const recorded = ownSharedClaim(facts, urn);
+  const recorded = ownSharedTenancy(facts, urn);
   if (recorded === undefined || (recorded.cluster ?? "") !== cluster) return false;
   return (
     JSON.stringify([recorded.wants, claimedAddresses(recorded)]) ===
@@ -186,13 +186,13 @@ export function claimMatchesWants(
  * cluster, because it does not show whether the stack had one. Without a claim, for example after
  * `pulumi stack rename`, the last update counts: `before` is its cluster.
  */
-export function claimCoversCluster(
+export function tenancyCoversCluster(
   facts: HostFacts,
   urn: string,
   cluster: string | undefined,
   before: string | undefined,
 ): boolean {
-  const recorded = ownSharedClaim(facts, urn);
+  const recorded = ownSharedTenancy(facts, urn);
   if (recorded === undefined) return before !== undefined && before === cluster;
   return (recorded.cluster ?? cluster) === cluster;
 }
@@ -201,8 +201,12 @@ export function claimCoversCluster(
  * The wants of the other stacks of a shared host. A record that cannot be read is an error. After
  * `pulumi stack rename`, a record of this stack can still have its old file name.
  */
-export function otherClaims(hostName: string, facts: HostFacts, urn: string): StackReservations[] {
-  const own = `hosts/${sharedClaimName(urn)}`;
+export function otherTenancies(
+  hostName: string,
+  facts: HostFacts,
+  urn: string,
+): StackReservations[] {
+  const own = `hosts/${sharedTenancyName(urn)}`;
   return [...facts.records]
     .filter(([key, text]) => key.startsWith(`hosts/${SHARED}`) && !isOfStack(text, urn))
     .filter(([key]) => key !== own)
@@ -227,7 +231,7 @@ export function otherClaims(hostName: string, facts: HostFacts, urn: string): St
 }
 
 /** The digest of all claims. host-claim.sh computes the same digest under the lock. */
-export function hostClaimsDigest(facts: Pick<HostFacts, "records">): string {
+export function tenanciesDigest(facts: Pick<HostFacts, "records">): string {
   const lines = [...facts.records]
     .filter(([key]) => key.startsWith("hosts/"))
     .map(([key, text]): [string, string] => [`${key.slice("hosts/".length)}.json`, text])

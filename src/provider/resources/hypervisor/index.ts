@@ -17,8 +17,12 @@ import { hypervisorNameField } from "../../../contract/resources/placement";
 import { requireMachineId } from "../../../observation/machineId";
 import { removeRecoveryRecordsFrom } from "../../../recovery/observation/record";
 import { parseImportedInputs, notAnId } from "../shared/fields";
-import { otherClaims, recordedTakeovers } from "./hostRecords";
-import { checkCopyOf, refuseCopyBlockingStack, refuseCopyOverOldData } from "../../../temporaryClusters/provider/leaseRefusals";
+import { otherTenancies, recordedTakeovers } from "./hostRecords";
+import {
+  checkTenancyKind,
+  refuseLeaseBlockingStack,
+  refuseLeaseOverOldData,
+} from "../../../temporaryClusters/provider/leaseRefusals";
 import { describeDestroy, describeErasure, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
 import { isFormerName } from "../shared/renamed";
@@ -28,10 +32,10 @@ import { refuseHeldVmAddresses } from "./heldAddresses";
 import { explainForeignRemovals, explainStrayVolumes, refuseUnsafeRemovals } from "./leaving";
 import { CHECK, checkLinksBeforeSwitch, physicalNicNames } from "./checks";
 import {
-  writeHostClaim,
-  hostClaimDrift,
-  hostClaimState,
-  refuseClaimedHost,
+  writeTenancy,
+  tenancyDrift,
+  tenancyState,
+  refuseTakenHost,
   refuseEmptiedHost,
   warnOfSameClusterName,
 } from "./tenancy";
@@ -72,7 +76,7 @@ function stateOf(facts: HostFacts, wanted: Inputs, owner: Owner, before: State |
     hostname: facts.hostname,
     ...(networks && { networkFaults: findNetworkFaults(facts, networks).all }),
     verdicts: Object.fromEntries(HOST_CHECK_NAMES.map((check) => [check, verdictOf(check)])),
-    ...hostClaimState(facts, owner, wanted, before),
+    ...tenancyState(facts, owner, wanted, before),
   };
 }
 
@@ -110,8 +114,8 @@ function refuse(
   recorded: State | undefined,
   before: Inputs | undefined,
 ): void {
-  refuseClaimedHost(context, wanted, facts, before);
-  if (wanted.copyOf !== undefined) refuseCopyBlockingStack(context.urn, wanted.host, facts);
+  refuseTakenHost(context, wanted, facts, before);
+  if (wanted.copyOf !== undefined) refuseLeaseBlockingStack(context.urn, wanted.host, facts);
   refuseEmptiedHost(context, wanted, facts, recorded);
   const failing = isDue(facts, wanted)
     ? report(facts, { ...wanted, urn: context.urn }, "require")
@@ -216,7 +220,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   isRenamed: isFormerName,
   incidental: ["renamedFrom", "renamedVms", "movedVms", "stoppedVms", "memoryLimitMiB"],
   settled,
-  check: checkCopyOf,
+  check: checkTenancyKind,
   mirrored: [],
   // The claim on the host still has the old inputs.
   skipped: { ownership: "altered" },
@@ -227,7 +231,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
       (check) => modeOf(wanted, check) === "require" && state.verdicts[check] === "failed",
     );
     const ofNetworks = state.networkFaults?.length ? ["networkFaults"] : [];
-    return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...hostClaimDrift(state)];
+    return [...failed.map((check) => `verdicts.${check}`), ...ofNetworks, ...tenancyDrift(state)];
   },
 
   predict(wanted, state) {
@@ -260,7 +264,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
 
   async refuse(context, wanted, _observed, recorded, before) {
     const facts = await context.pool.get(wanted.host).read(context);
-    if (wanted.copyOf !== undefined) await refuseCopyOverOldData(context, wanted, facts, before);
+    if (wanted.copyOf !== undefined) await refuseLeaseOverOldData(context, wanted, facts, before);
     refuse(context, wanted, facts, recorded, before);
     if (recorded === undefined) {
       await refuseOldTwins(context, wanted.host, facts, strayVms(context, wanted, facts));
@@ -306,7 +310,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
       recorded === undefined && listTakenOverVms(context, wanted, found).length > 0;
     const takeovers = recordedTakeovers(found, context.urn) + (isTakeover ? 1 : 0);
     const claim = { ...wanted, lease, hadErase, takeovers };
-    const claimed = await writeHostClaim(context, claim, (facts) => {
+    const claimed = await writeTenancy(context, claim, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });
@@ -344,7 +348,7 @@ async function refuseNewDevices(
     .filter(({ name, pciDevices }) => pciDevices && had.get(name) !== String(pciDevices))
     .map((vm) => ({ ...vm, renamedFrom: renamedVms[vm.name] }));
   if (changed.length === 0) return;
-  const theirs = (shared ? otherClaims(host, facts, context.urn) : []).flatMap(({ urn, vms }) =>
+  const theirs = (shared ? otherTenancies(host, facts, context.urn) : []).flatMap(({ urn, vms }) =>
     vms.map((vm) => ({ ...vm, name: `${vm.name} of ${describeStack(urn)}` })),
   );
   await refusePciDevices(context, host, changed, {

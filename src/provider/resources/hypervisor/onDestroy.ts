@@ -9,9 +9,14 @@ import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import { readDestroyArguments } from "../../lifecycle/destroyGuard";
 import type { Context } from "../../lifecycle/resource";
-import { hasHostClaim, releaseHostClaim } from "./tenancy";
+import { hasOwnTenancy, releaseTenancy } from "./tenancy";
 import { recordedOnDestroy } from "./hostRecords";
-import { erasureScopeOfTenancy, eraseCopy, eraseStackData, listStack } from "./stackObjects";
+import {
+  erasureScopeOfTenancy,
+  eraseTemporaryCluster,
+  eraseStackData,
+  listStack,
+} from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
 export function destroyScope({ wants, erase }: Inputs): Scope {
@@ -90,31 +95,31 @@ export async function releaseOrEraseHost(
 ): Promise<void> {
   const { log, urn, pool } = context;
   const { host, erase, copyOf } = wanted;
-  if (erase === undefined && copyOf === undefined) return releaseHostClaim(context, host);
+  if (erase === undefined && copyOf === undefined) return releaseTenancy(context, host);
   const facts = await pool.get(host).read(context);
-  if (facts.machineId !== recorded?.machineId || !hasHostClaim(context, facts)) {
+  if (facts.machineId !== recorded?.machineId || !hasOwnTenancy(context, facts)) {
     log.warning(
       urn,
       `${host}: nothing was erased: its machine-id or the stack's tenancy has changed`,
     );
-    return releaseHostClaim(context, host);
+    return releaseTenancy(context, host);
   }
   const claimed = erasureScopeOfTenancy(facts, urn);
   if (copyOf !== undefined && claimed.hasLease) {
     const remedy = `Run: ${ownProjectCommand(`copy up HOLDER --stack ${copyOf}`)}`;
     const confirmed = await confirmedErasure(context, facts, { host, scope: claimed, remedy });
-    await eraseCopy(context, host, confirmed?.identities);
+    await eraseTemporaryCluster(context, host, confirmed?.identities);
     log.info(urn, `${host}: the temporary cluster was erased, with its retained volumes`);
     return;
   }
   if (context.hasProgram === true || pool.configOf(host).retired) {
     log.warning(urn, `${host} has left the site and keeps its data: only a destroy erases`);
-    return releaseHostClaim(context, host);
+    return releaseTenancy(context, host);
   }
   const withdrawal = explainWithdrawal(context, host, facts);
   if (withdrawal !== undefined) {
     log.warning(urn, withdrawal);
-    return releaseHostClaim(context, host);
+    return releaseTenancy(context, host);
   }
   const request = { host, scope: destroyScope(wanted), remedy: `Run: ${ownCommand("destroy")}` };
   const confirmed = await confirmedErasure(context, facts, request);

@@ -67,7 +67,7 @@ export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFact
 }
 
 /** The stack of a claim for messages, with the holder and the expiry of its lease. */
-export function claimHolderText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
+export function tenantText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
   return describeStack(urn) + leaseNote(lease);
 }
 
@@ -76,22 +76,21 @@ export function claimHolderText({ urn, lease }: Pick<StackReservations, "urn" | 
  * a host, and so are names of clusters, because hosts keep backups by them. Addresses and MACs are
  * unique on its bridge.
  */
-export function findClaimConflicts(
+export function findTenancyConflicts(
   own: readonly VmWants[],
   others: readonly StackReservations[],
   cluster?: string,
 ): string[] {
   const ofClusters = others.flatMap((other) =>
     cluster !== undefined && cluster === other.cluster
-      ? [`cluster ${cluster}: its name is used by ${claimHolderText(other)}`]
+      ? [`cluster ${cluster}: its name is used by ${tenantText(other)}`]
       : [],
   );
   const ofVms = others.flatMap((other) =>
     other.vms.flatMap((theirs) =>
       own.flatMap((vm) =>
         shared(vm, theirs).map(
-          (what) =>
-            `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${claimHolderText(other)}`,
+          (what) => `VM ${vm.name}: ${what} is used by VM ${theirs.name} of ${tenantText(other)}`,
         ),
       ),
     ),
@@ -122,7 +121,7 @@ export function ipRangeClashes(own: AddressUsers, others: readonly StackReservat
         .flatMap(({ user, addresses }) => {
           const common = addresses.filter((address) => theirs.addresses.includes(address));
           if (common.length === 0) return [];
-          const holder = `${theirs.user} of ${claimHolderText(other)}`;
+          const holder = `${theirs.user} of ${tenantText(other)}`;
           return `${user}: ${rangeText(common)} is used by ${holder}`;
         }),
     ),

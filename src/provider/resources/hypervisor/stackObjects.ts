@@ -7,7 +7,8 @@
  * 1. `erasureScopeOfTenancy` reads the stack's claim, the record that reserves its part of the
  *    host. The claim names the VM, and says that the stack is a copy.
  * 2. `objectsOn` lists the images and the records of the stack.
- * 3. `eraseCopy` removes the VM, then the data, and the claim last. So it can be repeated.
+ * 3. `eraseTemporaryCluster` removes the VM, then the data, and the claim last. So it can be
+ * repeated.
  */
 import { ProviderError, UnconfirmedLoss, hasReason } from "../../../base/errors";
 import { printable } from "../../../base/printable";
@@ -20,7 +21,7 @@ import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
 import { recordUrnPrefix } from "../vm/rename";
 import { runVmStopScript } from "../vm/start";
-import { recordedLeaseText, ownSharedClaim, sharedClaimName } from "./hostRecords";
+import { recordedLeaseText, ownSharedTenancy, sharedTenancyName } from "./hostRecords";
 
 const ERASE_SECONDS = 3600;
 /** Operations of a killed `up` can still create VMs. */
@@ -85,7 +86,7 @@ function parametersOf(urn: string, scope: Scope) {
   const { hasLease, vms, clusters, spared = [], isRemoved, only } = scope;
   return {
     stack: recordUrnPrefix(urn),
-    claim: sharedClaimName(urn),
+    claim: sharedTenancyName(urn),
     copy: hasLease ? "yes" : "no",
     removed: isRemoved === true ? "yes" : "no",
     vms: vms.join(" "),
@@ -134,7 +135,7 @@ export async function eraseStackData(context: Context, name: string, scope: Scop
  * last.
  */
 export function erasureScopeOfTenancy(facts: HostFacts, urn: string): Scope {
-  const { copy, wants = [], leaving = [] } = ownSharedClaim(facts, urn) ?? {};
+  const { copy, wants = [], leaving = [] } = ownSharedTenancy(facts, urn) ?? {};
   const vms = [...wants, ...leaving].map(({ name }) => name);
   return { hasLease: copy !== undefined, vms, clusters: copy?.clusters ?? [] };
 }
@@ -150,14 +151,14 @@ export async function objectsOn(context: Context, host: string): Promise<StackOb
   const paths = [...data, ...records];
   if (paths.length === 0) return undefined;
   const lease = recordedLeaseText(facts, context.urn) ?? "";
-  const { holderSha256, expires } = ownSharedClaim(facts, context.urn)?.copy ?? {};
+  const { holderSha256, expires } = ownSharedTenancy(facts, context.urn)?.copy ?? {};
   const { machineId } = facts;
   const isCopy = scope.hasLease;
   return { host, machineId, isCopy, lease, holderSha256, expires, paths, identities };
 }
 
 /** The error that protects the data of a lasting stack which has the name of a copy. */
-export function notACopyError(
+export function notTemporaryError(
   urn: string,
   { host, paths }: Pick<StackObjects, "host" | "paths">,
 ): ProviderError {
@@ -174,7 +175,7 @@ export function notACopyError(
  * Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. It
  * starts again if a VM has appeared meanwhile. `listed`: as in `Scope`.
  */
-export async function eraseCopy(
+export async function eraseTemporaryCluster(
   context: Context,
   host: string,
   listed?: readonly string[],

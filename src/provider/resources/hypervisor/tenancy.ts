@@ -38,25 +38,25 @@ import {
 import type { Owner, Ownership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
 import {
-  EXCLUSIVE_CLAIM_NAME,
-  hostClaimsDigest,
-  claimCoversCluster,
-  hostClaimText,
+  EXCLUSIVE_TENANCY_NAME,
+  tenanciesDigest,
+  tenancyCoversCluster,
+  tenancyText,
   recordedOnDestroy,
   recordedTakeovers,
-  otherClaims,
-  sharedClaimName,
-  makeSharedClaim,
-  claimMatchesWants,
+  otherTenancies,
+  sharedTenancyName,
+  makeSharedTenancy,
+  tenancyMatchesWants,
   leaseTerms,
   recordedTerms,
 } from "./hostRecords";
-import type { HostClaimTerms } from "./hostRecords";
+import type { TenancyTerms } from "./hostRecords";
 import { hostReserveMiB } from "./demand";
 import type { MemoryReserveKeys } from "./demand";
 import { hostHasStackRecords, lostRecordsError } from "../../../observation/stackRecords";
 import { renameHint } from "../shared/renamed";
-import { findClaimConflicts, claimHolderText, ipRangeClashes } from "./reservations";
+import { findTenancyConflicts, tenantText, ipRangeClashes } from "./reservations";
 import type { ClusterAddresses, StackReservations } from "./reservations";
 import { PollAgain, poll } from "../../../base/wait";
 
@@ -66,15 +66,15 @@ import { PollAgain, poll } from "../../../base/wait";
  */
 const CLAIM_ATTEMPTS = 70;
 
-type ClaimState = Pick<State, "ownership">;
+type TenancyState = Pick<State, "ownership">;
 
 /** The claim that a stack wants on the host. */
-export type HostClaim = MemoryReserveKeys &
+export type Tenancy = MemoryReserveKeys &
   ClusterAddresses &
   Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
 /** A claim to write. `hadErase`: the last update had `onDestroy: erase`. */
-type NewHostClaim = HostClaim & Pick<Inputs, "erase"> & { hadErase: boolean; takeovers: number };
+type NewHostClaim = Tenancy & Pick<Inputs, "erase"> & { hadErase: boolean; takeovers: number };
 
 /** `onDestroy` for the claim. A stack that has never asked for an erasure records none. */
 function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): string | undefined {
@@ -84,7 +84,7 @@ function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): 
 }
 
 /** A stack with a lease records no reserve, which would bind the other stacks. */
-const termsOf = (facts: HostFacts, urn: string, wanted: HostClaim): HostClaimTerms =>
+const termsOf = (facts: HostFacts, urn: string, wanted: Tenancy): TenancyTerms =>
   leaseTerms(facts, urn, wanted) ?? { reserveMiB: hostReserveMiB(facts, wanted) };
 
 /** Other terms are no drift, because older claims have none. Each update writes them. */
@@ -96,41 +96,41 @@ function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean 
 }
 
 /** The name of the stack's record, and the name that its record must not have. */
-function names(wanted: HostClaim, urn: string): { name: string; outdated: string } {
-  const shared = sharedClaimName(urn);
+function names(wanted: Tenancy, urn: string): { name: string; outdated: string } {
+  const shared = sharedTenancyName(urn);
   return wanted.shared
-    ? { name: shared, outdated: EXCLUSIVE_CLAIM_NAME }
-    : { name: EXCLUSIVE_CLAIM_NAME, outdated: shared };
+    ? { name: shared, outdated: EXCLUSIVE_TENANCY_NAME }
+    : { name: EXCLUSIVE_TENANCY_NAME, outdated: shared };
 }
 
-function claimOf(facts: HostFacts, owner: Owner, wanted: HostClaim): Ownership {
+function claimOf(facts: HostFacts, owner: Owner, wanted: Tenancy): Ownership {
   const { urn } = owner;
   const { name, outdated } = names(wanted, urn);
-  const found = checkOwnership(hostClaimText(facts, name), owner);
+  const found = checkOwnership(tenancyText(facts, name), owner);
   if (wanted.shared) {
-    const exclusive = checkOwnership(hostClaimText(facts, EXCLUSIVE_CLAIM_NAME), owner);
+    const exclusive = checkOwnership(tenancyText(facts, EXCLUSIVE_TENANCY_NAME), owner);
     if (otherOwnerUrn(exclusive) !== undefined) return exclusive;
-    const isStated = claimMatchesWants(facts, urn, wanted.wants, wanted.cluster, wanted);
+    const isStated = tenancyMatchesWants(facts, urn, wanted.wants, wanted.cluster, wanted);
     if (found === "owned" && !isStated) return "altered";
   }
   // Both exist if a run was killed while it replaced one of them.
-  const isHalfDone = found === "owned" && hostClaimText(facts, outdated) !== undefined;
+  const isHalfDone = found === "owned" && tenancyText(facts, outdated) !== undefined;
   return isHalfDone ? "altered" : found;
 }
 
 /** The output `ownership`. A host that an older release has not claimed stays `unclaimed`. */
-export function hostClaimState(
+export function tenancyState(
   facts: HostFacts,
   owner: Owner,
-  wanted: HostClaim,
-  recorded: ClaimState | undefined,
-): ClaimState {
+  wanted: Tenancy,
+  recorded: TenancyState | undefined,
+): TenancyState {
   const claim = claimOf(facts, owner, wanted);
   const asBefore = claim === "missing" && recorded?.ownership === OWNERSHIP_UNCLAIMED;
   return { ownership: asBefore ? OWNERSHIP_UNCLAIMED : claim };
 }
 
-export function hostClaimDrift(state: ClaimState): string[] {
+export function tenancyDrift(state: TenancyState): string[] {
   return ["owned", OWNERSHIP_UNCLAIMED].includes(state.ownership) ? [] : ["ownership"];
 }
 
@@ -138,11 +138,11 @@ export function hostClaimDrift(state: ClaimState): string[] {
  * Refuses a machine that is in the site under two names, and a host of another stack. `before`: the
  * claim of the last update.
  */
-export function refuseClaimedHost(
+export function refuseTakenHost(
   context: Context,
-  wanted: HostClaim,
+  wanted: Tenancy,
   facts: HostFacts,
-  before: HostClaim | undefined,
+  before: Tenancy | undefined,
 ): void {
   const { host } = wanted;
   const twin = context.pool.registerMachine(host, facts.machineId);
@@ -157,15 +157,15 @@ export function refuseClaimedHost(
     );
   }
   refuseOtherNames(context, wanted, claimOf(facts, context, wanted));
-  const others = otherClaims(host, facts, context.urn);
+  const others = otherTenancies(host, facts, context.urn);
   if (!wanted.shared) {
     refuseShared(host, others);
     return;
   }
   const { wants, cluster } = wanted;
-  const isKnown = claimCoversCluster(facts, context.urn, cluster, before?.cluster);
+  const isKnown = tenancyCoversCluster(facts, context.urn, cluster, before?.cluster);
   refuseConflicts(host, [
-    ...findClaimConflicts(wants, others, isKnown ? undefined : cluster),
+    ...findTenancyConflicts(wants, others, isKnown ? undefined : cluster),
     ...ipRangeClashes({ ...wanted, vms: wants }, others),
   ]);
 }
@@ -176,13 +176,13 @@ export function refuseClaimedHost(
  */
 export function warnOfSameClusterName(
   { log, urn }: Context,
-  wanted: HostClaim,
+  wanted: Tenancy,
   facts: HostFacts,
-  before: HostClaim | undefined,
+  before: Tenancy | undefined,
 ): void {
   const { host, shared, cluster } = wanted;
-  if (!shared || !claimCoversCluster(facts, urn, cluster, before?.cluster)) return;
-  for (const line of findClaimConflicts([], otherClaims(host, facts, urn), cluster)) {
+  if (!shared || !tenancyCoversCluster(facts, urn, cluster, before?.cluster)) return;
+  for (const line of findTenancyConflicts([], otherTenancies(host, facts, urn), cluster)) {
     log.warning(
       urn,
       `${host}: ${line}. The host keeps the backups of both clusters in one directory, and ` +
@@ -195,14 +195,14 @@ function refuseShared(host: string, others: readonly StackReservations[]): void 
   if (others.length === 0) return;
   throw new ProviderError(
     "owned",
-    `${host}: this host is shared by ${others.map(claimHolderText).join(", ")}`,
+    `${host}: this host is shared by ${others.map(tenantText).join(", ")}`,
     "Set shared: true for the hypervisor in this site too, " +
       `or remove the host from the sites of the other stacks. ${STACK_RENAME_HINT}`,
   );
 }
 
 /** `found`: the ownership of the claim. */
-function refuseOtherNames({ urn }: Context, { host, shared }: HostClaim, found: string): void {
+function refuseOtherNames({ urn }: Context, { host, shared }: Tenancy, found: string): void {
   const former = ownerNameInStack(found, urn);
   const ofThisStack =
     former === undefined
@@ -230,12 +230,12 @@ function remedyOfExclusive(shared: boolean): string {
  */
 export function refuseOtherStacksHost(
   { urn }: Owner,
-  { host, shared }: Pick<HostClaim, "host" | "shared">,
+  { host, shared }: Pick<Tenancy, "host" | "shared">,
   facts: HostFacts,
 ): void {
-  const found = stackOwnership(hostClaimText(facts, EXCLUSIVE_CLAIM_NAME), { urn });
+  const found = stackOwnership(tenancyText(facts, EXCLUSIVE_TENANCY_NAME), { urn });
   refuseOtherOwners(found, `${host}: this host`, remedyOfExclusive(shared));
-  if (!shared) refuseShared(host, otherClaims(host, facts, urn));
+  if (!shared) refuseShared(host, otherTenancies(host, facts, urn));
 }
 
 function refuseConflicts(host: string, lines: readonly string[]): void {
@@ -255,9 +255,9 @@ function refuseConflicts(host: string, lines: readonly string[]): void {
  */
 export function refuseEmptiedHost(
   { urn }: Owner,
-  wanted: HostClaim,
+  wanted: Tenancy,
   facts: HostFacts,
-  recorded: ClaimState | undefined,
+  recorded: TenancyState | undefined,
 ): void {
   const held = recorded !== undefined && recorded.ownership !== OWNERSHIP_UNCLAIMED;
   const hasVolumes = wanted.wants.some(({ volumes }) => volumes.length > 0);
@@ -269,7 +269,7 @@ export function refuseEmptiedHost(
  * compares the current claims with the claims that `decide` saw. If another stack was faster, this
  * stack decides again.
  */
-export async function writeHostClaim(
+export async function writeTenancy(
   context: Context,
   wanted: NewHostClaim,
   decide: (facts: HostFacts) => void,
@@ -295,27 +295,27 @@ function claimOperation(context: Context, wanted: NewHostClaim, facts: HostFacts
   const { takeovers } = wanted;
   const terms = { ...termsOf(facts, urn, wanted), onDestroy, takeovers };
   const record = wanted.shared
-    ? makeSharedClaim(facts, urn, wanted.wants, wanted.cluster, terms, wanted)
+    ? makeSharedTenancy(facts, urn, wanted.wants, wanted.cluster, terms, wanted)
     : makeOwnershipRecord(urn, {
         ...(onDestroy && { onDestroy }),
         ...(takeovers > 0 && { takeovers }),
       });
-  const parameters = { record, name, outdated, seen: hostClaimsDigest(facts) };
+  const parameters = { record, name, outdated, seen: tenanciesDigest(facts) };
   return { script: "host-claim", machineId: facts.machineId, parameters, seconds };
 }
 
-export function hasHostClaim(owner: Owner, facts: HostFacts): boolean {
-  return [EXCLUSIVE_CLAIM_NAME, sharedClaimName(owner.urn)].some((name) =>
-    ["owned", "renamed", "altered"].includes(checkOwnership(hostClaimText(facts, name), owner)),
+export function hasOwnTenancy(owner: Owner, facts: HostFacts): boolean {
+  return [EXCLUSIVE_TENANCY_NAME, sharedTenancyName(owner.urn)].some((name) =>
+    ["owned", "renamed", "altered"].includes(checkOwnership(tenancyText(facts, name), owner)),
   );
 }
 
 /** Removes the stack's claim from the host. A reinstalled machine has none. */
-export async function releaseHostClaim(context: Context, hostName: string): Promise<void> {
+export async function releaseTenancy(context: Context, hostName: string): Promise<void> {
   const host = context.pool.get(hostName);
   const facts = await host.read(context);
-  const shared = sharedClaimName(context.urn);
-  if (!hasHostClaim(context, facts)) return;
+  const shared = sharedTenancyName(context.urn);
+  if (!hasOwnTenancy(context, facts)) return;
   const { machineId } = facts;
   const seconds = context.workSeconds;
   const parameters = { shared };

@@ -9,7 +9,7 @@ import { withKubeErrors } from "../../../clients/kube/failure";
 import { hostNameByAddress, isMemberHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
-import { refuseLeaveOfOnlyCopies } from "../../../pvcs/provider/cutOff";
+import { refuseLeaveOfUnreplicated } from "../../../pvcs/provider/cutOff";
 import { abortControllerJoin, probeAndLeaveCluster } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
@@ -49,7 +49,7 @@ async function removeIfDead(context: Context, member: LeavingMember): Promise<vo
   context.status(`${name} is dead and is removed`);
   await withForgetRemedy({ host }, async () => {
     if (!isHostForgotten(context, { host })) refuseIfClosed(context, { host }, "removed");
-    await refuseLeaveOfOnlyCopies(context, { ...member, hostName });
+    await refuseLeaveOfUnreplicated(context, { ...member, hostName });
     await probeAndLeaveCluster(context, { ...member, hostName });
   });
 }

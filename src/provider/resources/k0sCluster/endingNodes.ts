@@ -6,12 +6,12 @@ import { isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import type { Context } from "../../lifecycle/resource";
 import { ifClusterAnswers } from "../member/drainCheck";
-import { adviseToMoveClaims, selectOnlyCopies } from "../../../pvcs/provider/unreplicated";
+import { adviseToMovePvcs, selectUnreplicated } from "../../../pvcs/provider/unreplicated";
 import {
   HOST_NAME_LABEL,
   findCutOffVolumes,
   listPinnedVolumes,
-  namePinnedClaims,
+  namePinnedPvcs,
 } from "../../../pvcs/provider/pinnedVolumes";
 import { membersOfLastUpdate } from "../member/view";
 
@@ -33,13 +33,13 @@ export function refuseEndingNodesWithData(
       const labels = hasNode ? { ...node.labels, [HOST_NAME_LABEL]: hostName } : undefined;
       const volumes = await listPinnedVolumes(context, call);
       const unserved = findCutOffVolumes(volumes, observed.nodes, node, labels);
-      const cutOff = await selectOnlyCopies(context, call, { ...last, name }, unserved);
+      const cutOff = await selectUnreplicated(context, call, { ...last, name }, unserved);
       if (cutOff.length === 0) continue;
       const edit = hasNode ? `the host name ${hostName}` : `the role ${member.role}`;
       throw new ProviderError(
         "checks",
-        `${name}: ${edit} would cut ${namePinnedClaims(cutOff)} off from their data`,
-        adviseToMoveClaims(context, name, cutOff),
+        `${name}: ${edit} would cut ${namePinnedPvcs(cutOff)} off from their data`,
+        adviseToMovePvcs(context, name, cutOff),
       );
     }
   });

@@ -35,7 +35,7 @@ import { refuseLeaveWithData } from "../../../pvcs/provider/unreplicated";
 import {
   HOST_NAME_LABEL,
   fitsNodeLabels,
-  hasBoundClaim,
+  hasBoundPvc,
   listPinnedVolumes,
   canVolumeMove,
 } from "../../../pvcs/provider/pinnedVolumes";
@@ -117,10 +117,10 @@ async function checkData({ context, call, observed, nodes }: Leaves): Promise<vo
   const stranded = listed.filter((volume) => !canVolumeMove(volume, staying));
   for (const leaver of nodes) {
     const own = stranded.filter((one) => fitsNodeLabels(one, leaver.node.labels));
-    const bound = own.filter(hasBoundClaim);
+    const bound = own.filter(hasBoundPvc);
     await refuseLeaveWithData(context, call, leaver, bound);
     const released = own.filter(
-      (one) => !hasBoundClaim(one) && FORMER_RECLAIM_LABEL in one.metadata.labels,
+      (one) => !hasBoundPvc(one) && FORMER_RECLAIM_LABEL in one.metadata.labels,
     );
     const data = {
       claims: bound.map(({ spec }) => podName(spec.claimRef)),
@@ -145,7 +145,7 @@ async function checkDataWithoutNode(
   const labels = { [HOST_NAME_LABEL]: vmHostName(before, leaver.name) };
   const own = (await listPinnedVolumes(context, call)).filter(
     (one) =>
-      hasBoundClaim(one) &&
+      hasBoundPvc(one) &&
       fitsNodeLabels(one, labels) &&
       !canVolumeMove(one, [...observed.nodes.values()]),
   );

@@ -29,7 +29,7 @@ import { contactGuest, guestOf } from "../../../observation/guests";
 import { areAllStopped, apiStoppedError, isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context } from "../../lifecycle/resource";
 import { disruptMembers } from "../../rollout/disruption";
-import { requireConfirmedClaimLosses } from "../../rollout/endingPods";
+import { requireConfirmedPvcLosses } from "../../rollout/endingPods";
 import type { NodeShutdown } from "../../rollout/endingPods";
 import { gateAll } from "../../rollout/gate";
 import { ifClusterAnswers, warnOfSkippedCheck } from "../member/drainCheck";
@@ -169,7 +169,7 @@ export async function stopCluster(
     await disruptMembers({ ...disruption, action: "change", effect: "stop" }, stop);
   } else {
     await checkEndingPods(context, members, view, async (call, shutdown) =>
-      requireConfirmedClaimLosses(context, await cluster.api(call), shutdown),
+      requireConfirmedPvcLosses(context, await cluster.api(call), shutdown),
     );
     await stop();
   }

@@ -17,7 +17,11 @@ import { areAllStopped, apiStoppedError, isApiStopped } from "../../../observati
 import { refuseAbandonedVm } from "../vm/identity";
 import { refuseNodeBeingDeleted, warnOfStuckFinalizers } from "./finalizers";
 import { nodeSlotWait } from "./change";
-import { refuseCutOffClaims, refuseLeaveOfOnlyCopies, warnOfJoinWithoutData } from "../../../pvcs/provider/cutOff";
+import {
+  refuseCutOffPvcs,
+  refuseLeaveOfUnreplicated,
+  warnOfJoinWithoutData,
+} from "../../../pvcs/provider/cutOff";
 import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
 import {
@@ -40,7 +44,7 @@ import { convergeK0sNode } from "./converge";
 async function remove(context: Context, wanted: Inputs): Promise<void> {
   const rollout = context.pool.rollout();
   const leave = async (): Promise<void> => {
-    await refuseLeaveOfOnlyCopies(context, wanted);
+    await refuseLeaveOfUnreplicated(context, wanted);
     await probeAndLeaveCluster(context, wanted);
   };
   // The wait for a slot may take hours, so this contacts the guest only afterwards.
@@ -173,7 +177,7 @@ export const k0sNodeResource: ResourceDefinition<Inputs, State> = {
       throw apiStoppedError(context, wanted.name);
     if (wanted.vm?.running) await refuseAbandonedVm(context, wanted, { isInState: true });
     await refuseMemberChange(context, wanted, before);
-    await refuseCutOffClaims(context, wanted, before);
+    await refuseCutOffPvcs(context, wanted, before);
     if (isApiStopped(context)) {
       // The start would not know which labels and taints to remove.
       // It does replace the zone of a member that has moved.

@@ -6,7 +6,7 @@ import { cordonAndDrainNode, uncordonEvenIfCancelled } from "../../rollout/drain
 import type { Drain } from "../../rollout/drain";
 import {
   keepVolumesOfLostNode,
-  requireConfirmedClaimLosses,
+  requireConfirmedPvcLosses,
   requirePodsMayEnd,
 } from "../../rollout/endingPods";
 import type { ConfirmedCall } from "../../rollout/endingPods";
@@ -76,7 +76,7 @@ export async function leaveCluster(leaving: LeaveTask): Promise<void> {
     await keepVolumesOfLostNode(call, await cluster.api(call), node.name);
   } else if (node !== undefined) {
     const shutdown = { nodes: [node], isLeaving: true };
-    await requireConfirmedClaimLosses(call, await cluster.api(call), shutdown);
+    await requireConfirmedPvcLosses(call, await cluster.api(call), shutdown);
   }
   // Must happen before k0s stops. If the API of a controller does not answer, its etcd may still
   // vote.
@@ -163,8 +163,7 @@ async function drainNode(leaving: LeaveTask, observed: K0sState): Promise<void> 
     rules,
     targets,
     isLeaving: true,
-    beforeEvictions: async () =>
-      requireConfirmedClaimLosses(call, await cluster.api(call), shutdown),
+    beforeEvictions: async () => requireConfirmedPvcLosses(call, await cluster.api(call), shutdown),
   };
   await cordonAndDrainNode(call, drained);
   try {

@@ -1,17 +1,17 @@
 /** Reports in a plan what the end of pods would cost: PVCs that go, and pods that stay away. */
 import { ProviderError } from "../../../base/errors";
 import type { Call } from "../../../clients/host/operation";
-import { keepDeletedClaimRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describeClaimLoss } from "../../../pvcs/contract/deletedPvcs";
-import type { ClaimLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
+import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../../pvcs/contract/deletedPvcs";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";
 import {
-  findClaimLosses,
+  findPvcLosses,
   findReplacementObstacles,
   replacementRefusal,
-  unconfirmedClaimLosses,
+  unconfirmedPvcLosses,
 } from "../../rollout/endingPods";
 import type { NodeShutdown } from "../../rollout/endingPods";
 import type { ReplacementFinding } from "../../rollout/replacements";
@@ -40,7 +40,7 @@ export async function reportEndingPods(
   const mayPass = ({ isOutage }: ReplacementFinding): boolean =>
     isOutage === true && [...nodes.values()].some(({ isReady }) => !isReady);
   const reportLosses = async (): Promise<void> => {
-    reportClaimLosses(context, await findClaimLosses(api, shutdown));
+    reportPvcLosses(context, await findPvcLosses(api, shutdown));
   };
   const reportObstacles = async (): Promise<void> => {
     const who = list(shutdown.nodes.map(({ name }) => name));
@@ -62,11 +62,11 @@ export async function reportEndingPods(
 }
 
 /** Adds the losses to the plan, whose confirmation then covers them. Throws if nobody is asked. */
-export function reportClaimLosses(context: Context, losses: readonly ClaimLoss[]): void {
+export function reportPvcLosses(context: Context, losses: readonly PvcLoss[]): void {
   const { log, urn, isAsking } = context;
-  if (losses.length > 0 && isAsking !== true) throw unconfirmedClaimLosses(losses);
+  if (losses.length > 0 && isAsking !== true) throw unconfirmedPvcLosses(losses);
   for (const loss of losses) {
     log.notice({ kind: "claimLoss", urn, loss });
-    log.warning(urn, withRemedyBelow(describeClaimLoss(loss), keepDeletedClaimRemedy(loss.name)));
+    log.warning(urn, withRemedyBelow(describePvcLoss(loss), keepDeletedPvcRemedy(loss.name)));
   }
 }

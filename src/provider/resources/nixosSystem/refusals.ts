@@ -8,7 +8,7 @@ import { leaseRemedy } from "../../../contract/lifetime";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../lifecycle/resource";
 import { recordedLeaseText } from "../hypervisor/hostRecords";
-import { claimHolderText } from "../hypervisor/reservations";
+import { tenantText } from "../hypervisor/reservations";
 import { refuseReplaced } from "../shared/replacedImages";
 import type { Inputs } from "./state";
 
@@ -59,7 +59,7 @@ export function refuseUnsafeReboot(
   throw new ProviderError(
     "owned",
     `${host}: ${toplevel} requires a reboot of the host, and VMs of other stacks run there: ` +
-      running.map((vm) => `VM ${vm.name} of ${claimHolderText(vm)}`).join(", "),
+      running.map((vm) => `VM ${vm.name} of ${tenantText(vm)}`).join(", "),
     "Stop them in their site first, a whole cluster with cluster.running: false. Or set " +
       "rebootPolicy: never for this hypervisor: the system is then switched without a reboot." +
       leaseRemedy(running),

@@ -7,7 +7,7 @@ import { hasObjectsToRestore } from "../../../clients/helm/inventory";
 import { versionedKind } from "../../../clients/helm/leftOut";
 import {
   withHelmMetadata,
-  isVolumeClaim,
+  isPvc,
   workloadsWithVersion,
   parseManifests,
 } from "../../../clients/helm/manifests";
@@ -109,7 +109,7 @@ function warnOfDeletedClaims(
   before: readonly Manifest[],
   after: readonly Manifest[],
 ): void {
-  const { removed } = diffHelmManifests(before.filter(isVolumeClaim), after.filter(isVolumeClaim));
+  const { removed } = diffHelmManifests(before.filter(isPvc), after.filter(isPvc));
   if (removed.length === 0) return;
   const what = `${releaseName}: the upgrade deletes PVCs with their data`;
   const remedy = "To keep one, annotate it with helm.sh/resource-policy=keep before the up.";

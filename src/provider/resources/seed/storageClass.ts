@@ -7,7 +7,7 @@ import { helmMerge, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
-import { DEFAULT_GITEA_CLAIM } from "../../../pvcs/contract/giteaPvc";
+import { DEFAULT_GITEA_PVC } from "../../../pvcs/contract/giteaPvc";
 import type { Context } from "../../lifecycle/resource";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";
@@ -17,7 +17,7 @@ const claiming = z.object({
   persistence: z.object({
     enabled: z.literal(true).optional(),
     create: z.literal(true).optional(),
-    claimName: z.string().default(DEFAULT_GITEA_CLAIM),
+    claimName: z.string().default(DEFAULT_GITEA_PVC),
     storageClass: z.string(),
   }),
 });

@@ -5,7 +5,7 @@ import { ProviderError } from "../../../base/errors";
 import type { ApiRefusal } from "../../../clients/helm/dryRun";
 import { apiRefusalRemedy } from "../../../clients/helm/failures";
 import type { ReleaseDamage, ObjectDrift } from "../../../clients/helm/inventory";
-import { isVolumeClaim, kubeTitle } from "../../../clients/helm/manifests";
+import { isPvc, kubeTitle } from "../../../clients/helm/manifests";
 import type { Manifest } from "../../../clients/helm/manifests";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { tryExplainNotReady } from "../../../clients/readiness/gate";
@@ -43,7 +43,7 @@ export function warnOfAddOnDamage(
     if (faults.length > 0) warnOfFault(context, `${name}: ${faults.join("; ")}`, ...lines);
   };
   const ofClaims = (objects: readonly Manifest[], text: string): string[] =>
-    objects.filter(isVolumeClaim).map((one) => `${kubeTitle(one)} ${text}`);
+    objects.filter(isPvc).map((one) => `${kubeTitle(one)} ${text}`);
   say(
     [...are(missing, "missing"), ...are(stopped, "scaled to 0")],
     ...remedy,

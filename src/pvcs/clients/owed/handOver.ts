@@ -1,7 +1,7 @@
 /**
  * Gives the owed PVCs of a namespace their volumes, together, so that their app starts once.
  *
- * The steps for shop/db, which `holdOwedClaims` has left missing or Pending:
+ * The steps for shop/db, which `holdOwedPvcs` has left missing or Pending:
  * 1. Wait until no other PVC has the volume, and reserve it for the name shop/db.
  * 2. Create the PVC as it was saved, or point the Pending one at the volume. All that Flux or Helm
  *    states stays the same.
@@ -11,21 +11,26 @@
  */
 import { ProviderError } from "../../../base/errors";
 import {
-  CLAIM_DATA_SINCE,
+  PVC_DATA_SINCE,
   MOVED_FROM,
   PV_REATTACHING,
   REATTACHED,
   REPLACED_BY,
-  RESTORING_CLAIM,
+  RESTORING_PVC,
 } from "../../../backups/contract/pvcBackups";
 import { ownCommand } from "../../../contract/commands";
 import { OWN_FIELD_MANAGER } from "../../../contract/names";
 import { dueVolume } from "../../contract/owedData";
-import { ifNotFound, isConflict, isNamespaceEnding, isNotFound } from "../../../clients/kube/failure";
+import {
+  ifNotFound,
+  isConflict,
+  isNamespaceEnding,
+  isNotFound,
+} from "../../../clients/kube/failure";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
 import {
   PV_API,
-  claimsApiPath,
+  pvcsApiPath,
   getPvc,
   isPvReserved,
   isVolumeReleased,
@@ -36,7 +41,7 @@ import {
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
-import { mustReplaceClaim } from "./hold";
+import { mustReplacePvc } from "./hold";
 import { forgetOwedData } from "./records";
 import type { OwedRecord, OwedWork } from "./records";
 import { repeatRounds } from "./rounds";
@@ -53,7 +58,7 @@ interface Pair {
 }
 
 /**
- * Call it after `holdOwedClaims`, when each source is a volume or `empty`. Returns the records that
+ * Call it after `holdOwedPvcs`, when each source is a volume or `empty`. Returns the records that
  * have ended. The others wait on: nobody has made their PVC yet, as that of a further replica.
  */
 export async function handOverOwedData(
@@ -91,7 +96,7 @@ async function readPairs(objects: KubeRestClient, records: readonly OwedRecord[]
         throw new ProviderError("input", `the volume that ${title} waits for is deleted`, remedy);
       }
       const claim = await getPvc(objects, record.claim);
-      if (claim !== undefined && mustReplaceClaim(claim, due)) {
+      if (claim !== undefined && mustReplacePvc(claim, due)) {
         const what = `the PVC ${title} has changed meanwhile; no volume is lost`;
         throw new ProviderError("stale", what, "Repeat the command.");
       }
@@ -151,7 +156,7 @@ export async function reserveVolume(
     // With BOUND_BY_CONTROLLER, Kubernetes could drop the reservation and offer it to any PVC.
     const marks = { [PV_REATTACHING]: "{}", [REPLACED_BY]: null, [BOUND_BY_CONTROLLER]: null };
     // The data counts as accepted from here on, because the PVC may come after the command's end.
-    const moved = isMoving && { [MOVED_FROM]: owner, [CLAIM_DATA_SINCE]: new Date().toISOString() };
+    const moved = isMoving && { [MOVED_FROM]: owner, [PVC_DATA_SINCE]: new Date().toISOString() };
     await patchObject(objects, pvApiPath(volume), {
       metadata: { resourceVersion, annotations: { ...marks, ...moved } },
       spec: {
@@ -185,7 +190,7 @@ async function createSavedClaim(
   if (saved === undefined) return false;
   try {
     const spec = { ...saved.spec, volumeName };
-    await objects.create(claimsApiPath(claim.namespace), { metadata: saved.metadata, spec });
+    await objects.create(pvcsApiPath(claim.namespace), { metadata: saved.metadata, spec });
     return true;
   } catch (error) {
     if (isNotFound(error) || isNamespaceEnding(error)) return false;
@@ -228,9 +233,9 @@ async function finishBinding(objects: KubeRestClient, pair: Pair): Promise<void>
   const hadOther = isNew || MOVED_FROM in marks || others.length > 0;
   const annotations = {
     [PV_REATTACHING]: null,
-    [RESTORING_CLAIM]: null,
+    [RESTORING_PVC]: null,
     [REATTACHED]: "true",
-    ...(hadOther && { [CLAIM_DATA_SINCE]: claim?.metadata.creationTimestamp }),
+    ...(hadOther && { [PVC_DATA_SINCE]: claim?.metadata.creationTimestamp }),
   };
   await patchObject(objects, pvApiPath(volume), { metadata: { annotations } });
 }

@@ -10,7 +10,7 @@
  */
 import { UnconfirmedLoss } from "../../../base/errors";
 import { dueVolume } from "../../contract/owedData";
-import { holdsClaim, isHolderPod, retainHeldVolumes } from "../heldPvcs";
+import { holdsPvc, isHolderPod, retainHeldVolumes } from "../heldPvcs";
 import type { ObjectApi } from "../../../clients/kube/objectClient";
 import { parsePod } from "../../../clients/kube/objects";
 import type { Pod } from "../../../clients/kube/objects";
@@ -29,7 +29,7 @@ import { listOwedData, oweData, updateOwedData } from "./records";
 import type { OwedRecord, OwedWork } from "./records";
 import { repeatRounds } from "./rounds";
 import type { Waiting } from "./rounds";
-import { toSavedClaim } from "./savedPvc";
+import { toSavedPvc } from "./savedPvc";
 
 /** The pods that keep one of these PVCs of a namespace from going. Holders are among them. */
 export async function listPodsHolding(
@@ -38,11 +38,11 @@ export async function listPodsHolding(
 ): Promise<Pod[]> {
   if (claims[0] === undefined) return [];
   const pods = (await objects.list(podsApiPath(claims[0].namespace))).map(parsePod);
-  return pods.filter((pod) => claims.some((one) => holdsClaim(pod, { name: pvcTitle(one) })));
+  return pods.filter((pod) => claims.some((one) => holdsPvc(pod, { name: pvcTitle(one) })));
 }
 
 /** Whether the PVC must be made again, because it has another volume or is being deleted. */
-export const mustReplaceClaim = ({ metadata, spec }: KubePvc, due: string | undefined): boolean =>
+export const mustReplacePvc = ({ metadata, spec }: KubePvc, due: string | undefined): boolean =>
   metadata.deletionTimestamp !== undefined || !["", due].includes(spec.volumeName);
 
 /**
@@ -50,7 +50,7 @@ export const mustReplaceClaim = ({ metadata, spec }: KubePvc, due: string | unde
  * UIDs of the pods whose end the user has agreed to. A pod with a controller comes back anyway.
  * `names`: limits it to these PVCs.
  */
-export async function holdOwedClaims(
+export async function holdOwedPvcs(
   work: OwedWork,
   namespace: string,
   listed: readonly string[],
@@ -99,7 +99,7 @@ async function selectLeavingClaims(
   const leaving = new Map<OwedRecord, KubePvc>();
   for (const [index, record] of records.entries()) {
     const claim = claims[index];
-    if (claim && mustReplaceClaim(claim, dueVolume(record))) leaving.set(record, claim);
+    if (claim && mustReplacePvc(claim, dueVolume(record))) leaving.set(record, claim);
   }
   return leaving;
 }
@@ -135,5 +135,5 @@ async function keepClaim(objects: ObjectApi, record: OwedRecord, claim: KubePvc)
   if (volume !== undefined && !hasRetainPolicy(volume)) await setRetainPolicy(objects, volume);
   if (record.saved?.spec["volumeName"] === volumeName) return;
   const former = record.former ?? volumeName;
-  await updateOwedData(objects, record, { former, saved: toSavedClaim(claim) });
+  await updateOwedData(objects, record, { former, saved: toSavedPvc(claim) });
 }

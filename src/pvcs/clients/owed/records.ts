@@ -18,7 +18,11 @@ import type { Limits } from "../../../base/wait";
 import { fromJson } from "../../../contract/json";
 import { owedDataSchema } from "../../contract/owedData";
 import type { OwedData } from "../../contract/owedData";
-import { POLICIES_API, POLICY_BINDINGS_API, writeAdmissionObject } from "../../../clients/kube/admissionPolicy";
+import {
+  POLICIES_API,
+  POLICY_BINDINGS_API,
+  writeAdmissionObject,
+} from "../../../clients/kube/admissionPolicy";
 import { ApiFailure } from "../../../clients/kube/failure";
 import { ONE_PAGE, parseKubeObject } from "../../../clients/kube/objectClient";
 import type { KubeObject, KubeRestClient, ObjectApi } from "../../../clients/kube/objectClient";
@@ -78,7 +82,7 @@ export async function getOwedData(
 
 /**
  * Records what these PVCs are owed, and returns once none of them can get another volume. The PVCs
- * need not exist. One that has a volume keeps it, and its pods run, until `holdOwedClaims`. A PVC
+ * need not exist. One that has a volume keeps it, and its pods run, until `holdOwedPvcs`. A PVC
  * that waits already gets the new source.
  */
 export async function oweData(

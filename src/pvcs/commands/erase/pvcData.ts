@@ -15,7 +15,7 @@ import type { StackState } from "../../../commands/stack/state";
 import type { Terminal } from "../../../commands/terminal/terminal";
 
 /** Names the PVCs whose data may be on the disks of this VM. */
-export async function warnOfClaimData(
+export async function warnOfPvcData(
   terminal: Terminal,
   stackHosts: StackHosts,
   state: StackState,

@@ -13,28 +13,28 @@ import { askYesNo } from "../../../commands/terminal/question";
 import type { StackFlags } from "../../../commands/terminal/target";
 import type { Terminal } from "../../../commands/terminal/terminal";
 import { changeNamespace, describeInterruption, describeNamespaceChange } from "../change";
-import { withClaims } from "../../../backups/commands/pvcs/command";
-import { describeSettledClaim } from "../../../backups/commands/pvcs/restore";
+import { withPvcs } from "../../../backups/commands/pvcs/command";
+import { describeSettledPvc } from "../../../backups/commands/pvcs/restore";
 import { refuseLosses } from "../settle";
-import type { SettledClaim } from "../settle";
-import { planClaimMoves } from "./plan";
-import type { ClaimMove } from "./plan";
+import type { SettledPvc } from "../settle";
+import { planPvcMoves } from "./plan";
+import type { PvcMove } from "./plan";
 
-export interface ClaimMoveFlags extends StackFlags {
+export interface PvcMoveFlags extends StackFlags {
   /** The VM that gets the PVCs. */
   to: string;
   yes?: boolean;
 }
 
-export function claimsMoveCommand(
+export function pvcMoveCommand(
   terminal: Terminal,
   names: readonly PvcName[],
-  flags: ClaimMoveFlags,
+  flags: PvcMoveFlags,
 ): Promise<ExitCode> {
   const { to, yes = false } = flags;
-  return withClaims(terminal, flags, async (work, site) => {
+  return withPvcs(terminal, flags, async (work, site) => {
     const { urn, signal } = work.call;
-    const plan = await planClaimMoves(work, names, to);
+    const plan = await planPvcMoves(work, names, to);
     const changes = plan.changes.filter(
       ({ owed, continued }) => owed.length + continued.length > 0,
     );
@@ -53,9 +53,9 @@ export function claimsMoveCommand(
     if (!agrees) throw new CliError("nothing was moved", EXIT.usage);
 
     const before = await takeBaseline(site);
-    const moved: SettledClaim[] = [];
+    const moved: SettledPvc[] = [];
     for (const one of changes) moved.push(...(await changeNamespace(work, one, refuseLosses)));
-    for (const line of moved.flatMap(describeSettledClaim)) terminal.print(line);
+    for (const line of moved.flatMap(describeSettledPvc)) terminal.print(line);
     const done = `${plural(moved.length, "PVC")} ${moved.length === 1 ? "has" : "have"} moved`;
     const words = { good: `${done}, and each app is ready.`, done };
     // Such an app cannot start until the user has changed it.
@@ -64,7 +64,7 @@ export function claimsMoveCommand(
   });
 }
 
-function moveText({ claim, source, sizeKiB, unmetSelectors }: ClaimMove): string {
+function moveText({ claim, source, sizeKiB, unmetSelectors }: PvcMove): string {
   const size = formatDirectorySize(sizeKiB);
   const lines = [
     `${pvcTitle(claim)} moves from ${source.of.node} to ${source.node}, with ${size}.`,

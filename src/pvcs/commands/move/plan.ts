@@ -7,7 +7,7 @@ import { localVolumeNode } from "../../clients/localData";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import {
   getPvc,
-  isEphemeralClaim,
+  isScratchPvc,
   isProvisionedName,
   listPersistentVolumes,
   pvcTitle,
@@ -22,8 +22,8 @@ import type { OwedData } from "../../contract/owedData";
 import { list } from "../../../contract/plural";
 import { planNamespaceChange } from "../change";
 import type { NamespaceChange } from "../change";
-import { findAppObstacle, findAppOfClaim, listWorkingNodes } from "../placement";
-import type { ClaimWorkWithHosts } from "../work";
+import { findAppObstacle, findAppOfPvc, listWorkingNodes } from "../placement";
+import type { PvcWorkWithHosts } from "../work";
 import {
   listWorkerGuests,
   reachDirectory,
@@ -32,7 +32,7 @@ import {
 } from "../workers";
 import type { DirectoryCopy } from "../workers";
 
-export interface ClaimMove {
+export interface PvcMove {
   claim: PvcName;
   source: DirectoryCopy;
   sizeKiB: number;
@@ -40,18 +40,18 @@ export interface ClaimMove {
   unmetSelectors: string[];
 }
 
-export interface ClaimMovePlan {
+export interface PvcMovePlan {
   /** Without the PVCs that are there already, or on their way. */
-  moves: ClaimMove[];
+  moves: PvcMove[];
   changes: NamespaceChange[];
 }
 
 /** Adds the other local PVCs of the same pods, because a pod needs all of them on its node. */
-export async function planClaimMoves(
-  work: ClaimWorkWithHosts,
+export async function planPvcMoves(
+  work: PvcWorkWithHosts,
   names: readonly PvcName[],
   vm: string,
-): Promise<ClaimMovePlan> {
+): Promise<PvcMovePlan> {
   const { objects } = work;
   const [target, volumes, listed, owed] = await Promise.all([
     requireTarget(work, vm),
@@ -61,10 +61,10 @@ export async function planClaimMoves(
   ]);
   const nodes = new Map(listed.map(({ metadata }) => [metadata.name, metadata]));
   const wanted = new Map(names.map((name) => [pvcTitle(name), name]));
-  const moves: ClaimMove[] = [];
+  const moves: PvcMove[] = [];
   // The loop also visits the PVCs that it adds.
   for (const [title, name] of wanted) {
-    for (const other of (await findAppOfClaim(objects, name)).claims) {
+    for (const other of (await findAppOfPvc(objects, name)).claims) {
       const sibling = { namespace: name.namespace, name: other };
       if (!wanted.has(pvcTitle(sibling))) wanted.set(pvcTitle(sibling), sibling);
     }
@@ -90,7 +90,7 @@ export async function planClaimMoves(
   return { moves, changes: await Promise.all(changes) };
 }
 
-async function requireTarget(work: ClaimWorkWithHosts, vm: string): Promise<KubeObject> {
+async function requireTarget(work: PvcWorkWithHosts, vm: string): Promise<KubeObject> {
   const guests = listWorkerGuests(work);
   const usable = new Map(
     (await listWorkingNodes(work.objects)).flatMap((node) => {
@@ -114,10 +114,10 @@ function isOnItsWay(owed: readonly OwedData[], title: string, target: KubeObject
 }
 
 async function planMove(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   { claim, volume, node }: { claim: KubePvc; volume: PersistentVolume; node: string },
   target: KubeObject,
-): Promise<ClaimMove> {
+): Promise<PvcMove> {
   const title = pvcTitle(claim.metadata);
   const of = { volume: volume.metadata.name, node, path: requireMovablePath(claim, volume) };
   const { usedKiB } = await measureGuestDirectory(work.call, reachDirectory(work, of));
@@ -125,7 +125,7 @@ async function planMove(
     const what = `the data of ${title} is out of reach: ${of.path} on ${node}`;
     throw new ProviderError("input", what, `For the cause: ${ownCommand("status")}`);
   }
-  const { exists, spec } = await findAppOfClaim(work.objects, claim.metadata);
+  const { exists, spec } = await findAppOfPvc(work.objects, claim.metadata);
   // A nodeSelector that names the present worker can change only after the move.
   const { nodeSelector = {}, ...rules } = spec;
   const obstacle = exists ? findAppObstacle(rules, target) : undefined;
@@ -156,7 +156,7 @@ function unusableTargetError(title: string, node: string, obstacle: string): Pro
 
 function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string {
   const title = pvcTitle(claim.metadata);
-  if (isEphemeralClaim(claim)) {
+  if (isScratchPvc(claim)) {
     throw new ProviderError("input", `${title} ends with its pod or job`, "Leave it out.");
   }
   const path = spec.local?.path ?? "";

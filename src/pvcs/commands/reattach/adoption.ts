@@ -1,5 +1,5 @@
 /**
- * Makes a volume for a directory that a worker has, so that a claim can get it. The volume gets the
+ * Makes a volume for a directory that a worker has, so that a PVC can get it. The volume gets the
  * name of the directory, by which the backups know it.
  */
 import { z } from "zod";
@@ -15,7 +15,7 @@ import {
   getPersistentVolume,
   getPvc,
   listPersistentVolumes,
-  listVolumeClaims,
+  listPvcs,
   patchObject,
   pvApiPath,
   pvcTitle,
@@ -24,10 +24,10 @@ import { FORMER_RECLAIM_LABEL } from "../../contract/retention";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { getOwedData, updateOwedData } from "../../clients/owed/records";
 import type { OwedRecord, OwedWork } from "../../clients/owed/records";
-import { readOwedClaim } from "../../clients/owed/savedPvc";
-import { CLAIM_DATA_SINCE, REATTACHED } from "../../../backups/contract/pvcBackups";
+import { readOwedPvc } from "../../clients/owed/savedPvc";
+import { PVC_DATA_SINCE, REATTACHED } from "../../../backups/contract/pvcBackups";
 import { ownCommand } from "../../../contract/commands";
-import type { SavedClaim } from "../../contract/owedData";
+import type { SavedPvc } from "../../contract/owedData";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { setRetainPolicy } from "../../clients/retain";
 import { observeVolumeData } from "../../../observation/apps";
@@ -56,7 +56,7 @@ export async function findAdoption(
   const cluster = context.pool.cluster();
   const objects = cluster.objects(context);
   // The object of its volume can have been deleted.
-  const lost = (await listVolumeClaims(objects)).find(
+  const lost = (await listPvcs(objects)).find(
     ({ metadata, spec, status }) =>
       status.phase === "Lost" && [pvcTitle(metadata), spec.volumeName].includes(name),
   );
@@ -117,7 +117,7 @@ export async function makeVolumeForDirectory(
   if (!(await requireAdoption(objects, adoption))) {
     const former = await getPersistentVolume(objects, directory.volume);
     const like = former ?? (await getPersistentVolume(objects, record.former ?? directory.volume));
-    const spec = (await readOwedClaim(objects, record)) ?? {};
+    const spec = (await readOwedPvc(objects, record)) ?? {};
     if (former !== undefined) await removeVolumeObject(objects, former);
     await objects.create(PV_API, volumeForDirectory(spec, adoption, former, like));
   }
@@ -139,7 +139,7 @@ const resources = z.object({ requests: z.object({ storage: z.string() }) });
 
 /** `former`: its volume on another node. `like`: a volume of the same provisioner. */
 function volumeForDirectory(
-  spec: SavedClaim["spec"],
+  spec: SavedPvc["spec"],
   { claim, volume, node, path }: Adoption,
   former: PersistentVolume | undefined,
   like: PersistentVolume | undefined,
@@ -152,7 +152,7 @@ function volumeForDirectory(
       labels: { [FORMER_RECLAIM_LABEL]: "Delete", ...former?.metadata.labels },
       annotations: {
         [PROVISIONED_BY]: like?.metadata.annotations[PROVISIONED_BY] ?? OPENEBS,
-        [CLAIM_DATA_SINCE]: new Date().toISOString(),
+        [PVC_DATA_SINCE]: new Date().toISOString(),
         [REATTACHED]: "true",
         ...former?.metadata.annotations,
       },

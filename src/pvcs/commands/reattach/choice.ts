@@ -1,4 +1,4 @@
-/** Decides which volume a `reattach` means, and whether its claim can get it. Pure. */
+/** Decides which volume a `reattach` means, and whether its PVC can get it. Pure. */
 import { ProviderError } from "../../../base/errors";
 import { hasRetainPolicy, isVolumeReleased, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
@@ -24,13 +24,13 @@ import type { VolumeContents } from "./contents";
 export interface VolumeWish {
   /** NAMESPACE/CLAIM, or the name of a volume. */
   name: string;
-  /** The claim that gets the volume. Default: the one that had it. */
+  /** The PVC that gets the volume. Default: the one that had it. */
   claim?: PvcName | undefined;
 }
 
 export interface VolumeFacts {
   all: readonly PersistentVolume[];
-  /** The UIDs of the claims that are being deleted. */
+  /** The UIDs of the PVCs that are being deleted. */
   deleted: readonly string[];
   owed: readonly OwedData[];
   contents: VolumeContents;
@@ -64,7 +64,7 @@ function listVolumesToMove({ all }: VolumeFacts, name: string, claim: PvcName): 
   return [moved, named.filter(isVolumeReleased)].find(({ length }) => length > 0) ?? named;
 }
 
-/** A repeated command does not give the claim the empty volume that it has just replaced. */
+/** A repeated command does not give the PVC the empty volume that it has just replaced. */
 function listOwnVolumes(facts: VolumeFacts, name: string): PersistentVolume[] {
   const { all, deleted, owed, contents } = facts;
   // It continues a wait for a volume, and undoes a restore or a move that has not ended.
@@ -111,7 +111,7 @@ export function refuseMove(volume: PersistentVolume, claim: PvcName): void {
 const retainCommand = (volume: string): string =>
   `kubectl patch pv ${volume} -p '{"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'`;
 
-/** Throws if the volume cannot become that of the claim. */
+/** Throws if the volume cannot become that of the PVC. */
 export function refuseUnfitVolume(
   { volume, claim }: { volume: PersistentVolume; claim: KubePvc | undefined },
   claimName: PvcName,

@@ -7,7 +7,7 @@ import { list } from "../../../contract/plural";
 import { isVolumeDataGone } from "../../../observation/apps";
 import { takeBaseline } from "../../../commands/ending/baseline";
 import { planToAttach } from "../../../observation/judge/compare";
-import type { ClaimChange, PlannedEffects } from "../../../observation/judge/compare";
+import type { PvcChange, PlannedEffects } from "../../../observation/judge/compare";
 import { endCommand } from "../../../commands/ending/ending";
 import type { Ending } from "../../../commands/ending/ending";
 import { withStackCluster } from "../../../commands/stack/cluster";
@@ -25,7 +25,7 @@ import type { AttachedVolume, ReattachDialog } from "./reattach";
 export interface ReattachFlags extends StackFlags {
   /** Do not ask before pods are restarted. */
   yes: boolean;
-  /** The claim that gets the volume. Default: the one that had it. */
+  /** The PVC that gets the volume. Default: the one that had it. */
   pvc?: PvcName;
 }
 
@@ -90,7 +90,7 @@ function describeResults(
   const reserved = results.filter(({ isBound }) => !isBound).map(({ claim }) => claim);
   const bound = results.filter(({ isBound }) => isBound);
   const attached: PlannedEffects = bound.length === 0 ? {} : planToAttach(bound);
-  const isClaimChangePlanned = (claim: string, change: ClaimChange): boolean =>
+  const isClaimChangePlanned = (claim: string, change: PvcChange): boolean =>
     reserved.includes(claim) || attached.isClaimChangePlanned?.(claim, change) === true;
   return {
     words: { good: `${done}.`, done, details: results.flatMap(describeDetails) },

@@ -2,8 +2,8 @@
  * Gives released volumes or directories to PVCs: to those that had them, or to any others.
  *
  * Example: shop/data had the volume A and was deleted. Flux has made it again, with the empty
- * volume B, which a pod uses. After a question, shop/data is owed A, and pvcs/clients/owed takes the
- * steps. A PVC that is being deleted, and that only its pods hold, is owed its own volume.
+ * volume B, which a pod uses. After a question, shop/data is owed A, and pvcs/clients/owed takes
+ * the steps. A PVC that is being deleted, and that only its pods hold, is owed its own volume.
  */
 import { ProviderError, UnconfirmedLoss } from "../../../base/errors";
 import type { Limits } from "../../../base/wait";
@@ -16,17 +16,17 @@ import {
   getPvc,
   isPvReserved,
   isVolumeReleased,
-  listDeletedClaims,
+  listDeletedPvcs,
   listPersistentVolumes,
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { handOverOwedData, reserveVolume } from "../../clients/owed/handOver";
-import { holdOwedClaims, listPodsHolding, mustReplaceClaim } from "../../clients/owed/hold";
+import { holdOwedPvcs, listPodsHolding, mustReplacePvc } from "../../clients/owed/hold";
 import { forgetOwedData, getOwedData, listOwedData, oweData } from "../../clients/owed/records";
 import type { OwedRecord, OwedWork } from "../../clients/owed/records";
 import { repeatRounds } from "../../clients/owed/rounds";
-import { readSavedClaim } from "../../clients/owed/savedPvc";
+import { readSavedPvc } from "../../clients/owed/savedPvc";
 import { REPLACED_BY } from "../../../backups/contract/pvcBackups";
 import { dueVolume } from "../../contract/owedData";
 import type { OwedData } from "../../contract/owedData";
@@ -95,7 +95,7 @@ export async function reattachVolumes(
   const open: Attachment[] = [];
   for (const one of planned) {
     const claim = await getPvc(objects, one.claim);
-    const isReplaced = claim !== undefined && mustReplaceClaim(claim, dueVolume(one));
+    const isReplaced = claim !== undefined && mustReplacePvc(claim, dueVolume(one));
     if (isReplaced) listed.push(...(await ask(objects, claim, one, { ...dialog, listed })));
     const lacksIt = claim ? isReplaced || claim.status.phase !== "Bound" : one.saved !== undefined;
     if (lacksIt || (await getOwedData(objects, one.claim))) open.push(one);
@@ -140,7 +140,7 @@ async function planAttachment(
     }
     if (!isPvReserved(found) || claim) await refuseVolumeWithoutNode(objects, found, REJOIN);
   }
-  const saved = pvcTitle(claimRef) === pvcTitle(name) ? readSavedClaim(found) : undefined;
+  const saved = pvcTitle(claimRef) === pvcTitle(name) ? readSavedPvc(found) : undefined;
   return { claim: name, volume, source: { kind: "volume", volume }, saved };
 }
 
@@ -150,7 +150,7 @@ async function findVolumeToAttach(
 ): Promise<PersistentVolume> {
   const [all, deletedClaims, owed] = await Promise.all([
     listPersistentVolumes(objects),
-    listDeletedClaims(objects),
+    listDeletedPvcs(objects),
     listOwedData(objects),
   ]);
   const deleted = deletedClaims.map(({ uid }) => uid);
@@ -206,7 +206,7 @@ async function handOver(
   const ended: OwedData[] = [];
   for (const namespace of new Set(open.map(({ claim }) => claim.namespace))) {
     const ready: OwedRecord[] = [];
-    for (const record of await holdOwedClaims(work, namespace, listed)) {
+    for (const record of await holdOwedPvcs(work, namespace, listed)) {
       const { source } = record;
       if (source.kind === "volume") ready.push(record);
       if (source.kind === "directory" && open.some(({ volume }) => volume === source.volume)) {

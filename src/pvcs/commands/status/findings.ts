@@ -1,4 +1,4 @@
-/** Finds the claims whose data is gone, is still to come, or is short of copies. Pure. */
+/** Finds the PVCs whose data is gone, is still to come, or is short of copies. Pure. */
 import { knownRows } from "../../../base/reading";
 import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../clients/localData";
@@ -9,33 +9,33 @@ import type { OwedData } from "../../contract/owedData";
 import { list, plural, shortList } from "../../../contract/plural";
 import { foldRows } from "../../../commands/status/findings/folding";
 import {
-  claimRowNames,
-  claimsSubcommand,
-  joinClaimRows,
+  pvcRowNames,
+  pvcsSubcommand,
+  joinPvcRows,
   mayHaveUnseenBackups,
-  owedClaimNames,
+  owedPvcNames,
 } from "./rows";
-import type { ClaimRow } from "./rows";
+import type { PvcRow } from "./rows";
 import { MAX_FINDING_NAMES, asFault, asNote } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
 import type { ObservedStack } from "../../../commands/status/findings/observedStack";
 
-const listNames = (rows: readonly ClaimRow[]): string =>
-  shortList(MAX_FINDING_NAMES, claimRowNames(rows));
+const listNames = (rows: readonly PvcRow[]): string =>
+  shortList(MAX_FINDING_NAMES, pvcRowNames(rows));
 
-const nameData = (rows: readonly ClaimRow[]): string =>
+const nameData = (rows: readonly PvcRow[]): string =>
   `data of ${rows.length === 1 ? listNames(rows) : plural(rows.length, "PVC")}`;
 
-export function findClaimDataFaults(stack: ObservedStack): StackFinding[] {
+export function findPvcDataFaults(stack: ObservedStack): StackFinding[] {
   const { apps } = stack;
   if (apps === undefined) return [];
-  const owed = owedClaimNames(apps);
-  const rows = joinClaimRows(apps).filter(({ claim }) => !owed.includes(claim));
+  const owed = owedPvcNames(apps);
+  const rows = joinPvcRows(apps).filter(({ claim }) => !owed.includes(claim));
   return [
     ...judgeOwedData(knownRows(apps.owed)),
     ...rows.flatMap(judgeCutOffData),
     ...judgeGoneData(rows, mayHaveUnseenBackups(apps), stack.giteaClaim),
-    ...judgeCephCopies(stack, rows),
+    ...judgeCephReplicas(stack, rows),
   ];
 }
 
@@ -62,7 +62,7 @@ export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
       own.every(({ former }) => former)
         ? "To go back to the former volumes instead:"
         : "To give that data up instead:",
-      claimsSubcommand(
+      pvcsSubcommand(
         "accept",
         own.map(({ claim }) => pvcTitle(claim)),
       ),
@@ -70,7 +70,7 @@ export function judgeOwedData(all: readonly OwedData[]): StackFinding[] {
   });
 }
 
-function judgeCutOffData(row: ClaimRow): StackFinding[] {
+function judgeCutOffData(row: PvcRow): StackFinding[] {
   const { claim, loss, foundOn } = row;
   if (loss === undefined || foundOn === undefined) return [];
   const what =
@@ -81,7 +81,7 @@ function judgeCutOffData(row: ClaimRow): StackFinding[] {
 }
 
 /** Says where the data may still be, and what brings it back from there. */
-function listUnreadPlaces({ loss, unread = [] }: ClaimRow): string[] {
+function listUnreadPlaces({ loss, unread = [] }: PvcRow): string[] {
   const lines: string[] = [];
   if (loss?.cause === "node left") {
     lines.push(
@@ -108,9 +108,9 @@ function listUnreadPlaces({ loss, unread = [] }: ClaimRow): string[] {
   return lines;
 }
 
-/** `isPartial`: a read has failed, so any claim may have backups. */
+/** `isPartial`: a read has failed, so any PVC may have backups. */
 function judgeGoneData(
-  rows: readonly ClaimRow[],
+  rows: readonly PvcRow[],
   isPartial: boolean,
   giteaClaim: string | undefined,
 ): StackFinding[] {
@@ -139,7 +139,7 @@ function judgeGoneData(
   }
   if (saved.length > 0) {
     remedy.push("To bring the data back from the backups:");
-    remedy.push(claimsSubcommand("restore", claimRowNames(saved)));
+    remedy.push(pvcsSubcommand("restore", pvcRowNames(saved)));
   }
   if (unsaved.length > 0) {
     remedy.push(`This cluster knows of no backup of ${listNames(unsaved)}.`);
@@ -148,9 +148,9 @@ function judgeGoneData(
   return [asFault("data", nameData(gone), what.join("\n"), ...remedy)];
 }
 
-function judgeCephCopies(
+function judgeCephReplicas(
   { hypervisors, members }: ObservedStack,
-  rows: readonly ClaimRow[],
+  rows: readonly PvcRow[],
 ): StackFinding[] {
   const degraded = rows.filter(({ copy, data }) => copy === "degraded" && data !== "gone");
   if (degraded.length === 0) return [];

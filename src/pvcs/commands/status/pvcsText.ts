@@ -1,20 +1,20 @@
-/** The claims of a status in words. Pure. */
-import type { ClaimStatus } from "../../clients/location";
+/** The PVCs of a status in words. Pure. */
+import type { PvcStatus } from "../../clients/location";
 import { isSeenToBeGone } from "../../clients/localData";
 import type { BackupCheckResult } from "../../../backups/clients/check";
-import type { ClaimBackup } from "../../../backups/clients/judge";
+import type { PvcBackup } from "../../../backups/clients/judge";
 import { list, plural, shortList } from "../../../contract/plural";
 import type { DailyCheck } from "../../../backups/observation/pvcBackups";
-import { claimRowNames } from "./rows";
+import { pvcRowNames } from "./rows";
 import { roundedAge } from "./volumesText";
 
 const MAX_NAMES = 12;
 
-export const CLAIM_COLUMNS = ["PVC", "SIZE", "DATA", "SECOND HOST"];
+export const PVC_COLUMNS = ["PVC", "SIZE", "DATA", "SECOND HOST"];
 
 const COPY = { yes: "has a replica", no: "no replica", degraded: "degraded", unknown: "unknown" };
 
-export function claimTableRow({ claim, size, storage, place, ...data }: ClaimStatus): string[] {
+export function pvcTableRow({ claim, size, storage, place, ...data }: PvcStatus): string[] {
   const places = {
     local: `${place} on ${list(data.lostWith)}`,
     stranded: "a former worker",
@@ -27,10 +27,10 @@ export function claimTableRow({ claim, size, storage, place, ...data }: ClaimSta
 }
 
 const namesOf = (claims: readonly { claim: string }[]): string =>
-  shortList(MAX_NAMES, claimRowNames(claims));
+  shortList(MAX_NAMES, pvcRowNames(claims));
 
-/** One line for each hypervisor whose loss takes the data of claims along. */
-export function describeLostClaims(all: readonly ClaimStatus[]): string {
+/** One line for each hypervisor whose loss takes the data of PVCs along. */
+export function describeLostPvcs(all: readonly PvcStatus[]): string {
   const claims = all.filter(({ data }) => data !== "gone");
   const hosts = [...new Set(claims.flatMap(({ lostWith }) => lostWith))].sort();
   const lines = hosts.map((host) => {
@@ -42,7 +42,7 @@ export function describeLostClaims(all: readonly ClaimStatus[]): string {
 
 /** The cell of the table: `3h ago`. */
 export function backupAgeCell(
-  { state, newest }: Partial<ClaimBackup> = {},
+  { state, newest }: Partial<PvcBackup> = {},
   now = Date.now(),
 ): string {
   if (newest !== undefined) return formatAge(newest, now);

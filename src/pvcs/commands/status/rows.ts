@@ -1,26 +1,26 @@
-/** Joins what is known of each claim's data and of its backups. Either can be unread. Pure. */
+/** Joins what is known of each PVC's data and of its backups. Either can be unread. Pure. */
 import { knownRows, knownValue } from "../../../base/reading";
-import type { ClaimStatus } from "../../clients/location";
-import type { ClaimBackup } from "../../../backups/clients/judge";
+import type { PvcStatus } from "../../clients/location";
+import type { PvcBackup } from "../../../backups/clients/judge";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import type { AppsStatus } from "../../../observation/apps";
 
-export type ClaimRow = ClaimStatus & Partial<ClaimBackup>;
+export type PvcRow = PvcStatus & Partial<PvcBackup>;
 
-export function joinClaimRows({ claims, backups }: AppsStatus): ClaimRow[] {
+export function joinPvcRows({ claims, backups }: AppsStatus): PvcRow[] {
   return knownRows(claims).map((one) => ({ ...one, ...knownValue(backups)?.claims[one.claim] }));
 }
 
-export const owedClaimNames = (apps: AppsStatus | undefined): string[] =>
+export const owedPvcNames = (apps: AppsStatus | undefined): string[] =>
   knownRows(apps?.owed).map(({ claim }) => pvcTitle(claim));
 
-export const claimRowNames = (rows: readonly { claim: string }[]): string[] =>
+export const pvcRowNames = (rows: readonly { claim: string }[]): string[] =>
   rows.map(({ claim }) => claim);
 
 /** Whether a read has failed that could have shown a backup. */
 export const mayHaveUnseenBackups = ({ backups, gaps }: AppsStatus): boolean =>
   !backups.isRead || gaps.length > 0;
 
-export const claimsSubcommand = (name: string, words: readonly string[]): string =>
+export const pvcsSubcommand = (name: string, words: readonly string[]): string =>
   ownCommand(["pvc", name, ...words].join(" "));

@@ -1,4 +1,4 @@
-/** The volumes of claims in a status and a preview. Pure. */
+/** The volumes of PVCs in a status and a preview. Pure. */
 import { formatDirectorySize } from "../../clients/directories";
 import type { VolumeDirectory } from "../../clients/directories";
 import { sum } from "../../../contract/collections";

@@ -28,7 +28,7 @@ export const claimRef = (namespace: string, name: string): Ref => ({
 });
 
 /** The PVCs that a PVC, a StatefulSet or an installed HelmRelease stands for. */
-export async function listClaimsOf(draft: FluxDraft, object: JsonMap): Promise<Ref[]> {
+export async function listPvcsOf(draft: FluxDraft, object: JsonMap): Promise<Ref[]> {
   const isRelease = isKind(kubeKey(object), HELM_RELEASE);
   return (isRelease ? await installedManifests(draft, object) : [object]).flatMap((one) => {
     const ref = kubeKey(one);
@@ -56,7 +56,7 @@ export const listWanted = ({ wanted }: FluxDraft, kind: typeof PVC_KIND): JsonMa
  * NAMESPACE/NAME of each PVC that loses its app -> the object that has made it. That is undefined
  * if the PVC only goes with something else, such as its namespace.
  */
-export async function listLeftClaims(draft: FluxDraft): Promise<Map<string, JsonMap | undefined>> {
+export async function listLeftPvcs(draft: FluxDraft): Promise<Map<string, JsonMap | undefined>> {
   const { live } = draft;
   const left = new Map<string, JsonMap | undefined>();
   for (const { ref, how } of draft.losses.values()) {
@@ -72,7 +72,7 @@ export async function listLeftClaims(draft: FluxDraft): Promise<Map<string, Json
   };
   for (const kind of [HELM_RELEASE, STATEFUL_SET, PVC_KIND]) {
     for (const maker of (await live.list(kind, "whole")).filter(isGone)) {
-      for (const ref of await listClaimsOf(draft, maker)) {
+      for (const ref of await listPvcsOf(draft, maker)) {
         const isKnown = left.get(pvcTitle(ref)) !== undefined;
         if (!isKnown && !(await needOf(draft, ref))) left.set(pvcTitle(ref), maker);
       }
@@ -109,7 +109,7 @@ export async function listNewMakers(
     } else if (isKind(ref, STATEFUL_SET) || isKind(ref, PVC_KIND)) {
       if (textAt(object, "spec", "volumeName") !== "") continue;
       const existing = (await live.list(PVC_KIND, "whole")).map(labelOf);
-      const claims = (await listClaimsOf(draft, object))
+      const claims = (await listPvcsOf(draft, object))
         .filter((one) => !existing.includes(pvcTitle(one)))
         .map(({ name }) => name);
       if (claims.length === 0) continue;

@@ -25,16 +25,22 @@ import type { ChangeCandidate } from "../../../gitops/forecast/applications";
 import { STATEFUL_SET, isEphemeralPvc } from "../workloads";
 import { installedManifests } from "../../../gitops/forecast/dependents";
 import type { FluxDraft } from "../../../gitops/forecast/draft";
-import { HELM_RELEASE, NAMESPACE_KIND, PVC_KIND, idOf, isKind } from "../../../gitops/forecast/inventory";
+import {
+  HELM_RELEASE,
+  NAMESPACE_KIND,
+  PVC_KIND,
+  idOf,
+  isKind,
+} from "../../../gitops/forecast/inventory";
 import type { Ref } from "../../../gitops/forecast/inventory";
 import { releaseTarget } from "../../../gitops/forecast/releases";
-import { canOutliveClaim } from "../retention";
+import { canOutlivePvc } from "../retention";
 import {
   claimRef,
   isNamedAfterRelease,
-  listClaimsOf,
+  listPvcsOf,
   listFreeVolumes,
-  listLeftClaims,
+  listLeftPvcs,
   listNewMakers,
   listWanted,
   renameReplicaPvc,
@@ -46,7 +52,7 @@ import type { RenameWord } from "./words";
 const NAMES_SHOWN = 10;
 
 /** The records of owed data in the cluster, and what `reviewOpenRenames` makes of them. */
-export interface OwedClaims {
+export interface OwedPvcs {
   records: readonly OwedData[];
   open: readonly PvcRename[];
 }
@@ -84,7 +90,7 @@ interface Facts extends FreeVolumes {
 export async function forecastRenames(
   draft: FluxDraft,
   changed: readonly ChangeCandidate[],
-  owed: OwedClaims,
+  owed: OwedPvcs,
   directory: string,
 ): Promise<RenameForecast> {
   const words = await OwnerWords.read(draft, changed, directory);
@@ -96,7 +102,7 @@ export async function forecastRenames(
     const waiting = owed.records
       .map(({ claim }) => pvcTitle(claim))
       .filter((one) => !renames.has(one));
-    const left = await listLeftClaims(draft);
+    const left = await listLeftPvcs(draft);
     for (const { claim, step } of owed.open) if (step === "drop") left.set(claim, undefined);
     const sources = await listSources(draft, owed.open, waiting);
     const chosen = [...waiting, ...free.reserved.filter((one) => !renames.has(one))];
@@ -140,7 +146,7 @@ async function listSources(
 }
 
 /** The name that a word gives to a PVC. Undefined if it says nothing about that PVC. */
-export function renameClaim(
+export function renamePvc(
   { ref, object, former }: Omit<RenameWord, "label">,
   old: Ref,
 ): Ref | undefined {
@@ -184,7 +190,7 @@ async function pairClaims(facts: Facts): Promise<void> {
 
 function listMoves(facts: Facts, word: RenameWord): Move[] {
   return facts.sources.flatMap((source) => {
-    const to = renameClaim(word, source.ref);
+    const to = renamePvc(word, source.ref);
     if (to === undefined) return [];
     return !isKind(word.ref, NAMESPACE_KIND) || isAppInNamespace(facts, source.ref, to)
       ? [{ source, to }]
@@ -219,7 +225,7 @@ async function listMovesOfRelease(
   old: JsonMap | undefined,
 ): Promise<Move[]> {
   if (old === undefined) return [];
-  const own = (await listClaimsOf(draft, old)).map(idOf);
+  const own = (await listPvcsOf(draft, old)).map(idOf);
   const { targetNamespace } = releaseTarget(object);
   const moves = sources
     .filter((source) => own.includes(idOf(source.ref)))
@@ -276,7 +282,7 @@ async function whyUnmovable(
       : "Remove that from the tree, or remove the annotation";
     return [`would take the data of ${source.from}, but the tree still has ${user}`, remedy];
   }
-  if (!(await canOutliveClaim(draft, refOfTitle(source.from)))) {
+  if (!(await canOutlivePvc(draft, refOfTitle(source.from)))) {
     const remedy = "Keep its PersistentVolume with the policy Retain, and its storage";
     return [`cannot bring the data of ${source.from}, because that is deleted too`, remedy];
   }
@@ -316,7 +322,7 @@ function pairReleasedVolumes(facts: Facts): string[] {
     const startsEmpty = words.startsEmpty(maker.ref, maker.namespace);
     const word = startsEmpty ? undefined : words.ofMaker(maker);
     for (const { volume, claim: old } of released) {
-      const to = (word && renameClaim(word, old)) ?? old;
+      const to = (word && renamePvc(word, old)) ?? old;
       const claim = pvcTitle(to);
       const isMade = to.namespace === maker.namespace && makesClaim(maker, to.name);
       const isTaken = [...renames.values()].some((one) => one.volume === volume);

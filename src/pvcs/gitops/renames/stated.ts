@@ -6,7 +6,7 @@ import type { TreeObject } from "../../../gitops/tree/objects";
 import { HELM_RELEASE, PVC_KIND, isKind } from "../../../gitops/forecast/inventory";
 import { releaseTarget } from "../../../gitops/forecast/releases";
 import { isNamedAfterRelease } from "./apps";
-import { renameClaim } from "./renames";
+import { renamePvc } from "./renames";
 import { RENAMEABLE, annotationOf, parseFormerName } from "./words";
 import type { RenameWord } from "./words";
 
@@ -31,7 +31,7 @@ export async function listStatedRenames(objects: readonly TreeObject[]): Promise
 /** Undefined if no word renames this PVC. */
 export function findPresentName(words: readonly StatedRename[], old: PvcName): PvcName | undefined {
   const rename = (word: StatedRename): PvcName | undefined => {
-    if (!isKind(word.ref, HELM_RELEASE)) return renameClaim(word, { ...PVC_KIND, ...old });
+    if (!isKind(word.ref, HELM_RELEASE)) return renamePvc(word, { ...PVC_KIND, ...old });
     const isOwn =
       old.namespace === word.former.namespace && isNamedAfterRelease(word.object, old.name);
     return isOwn ? { ...old, namespace: releaseTarget(word.object).targetNamespace } : undefined;

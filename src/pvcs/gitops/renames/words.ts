@@ -13,7 +13,13 @@ import { isSame, kubeKey, objectLabel } from "../../../gitops/tree/objects";
 import type { ChangeCandidate } from "../../../gitops/forecast/applications";
 import { STATEFUL_SET } from "../workloads";
 import type { FluxDraft } from "../../../gitops/forecast/draft";
-import { HELM_RELEASE, NAMESPACE_KIND, PVC_KIND, idOf, isKind } from "../../../gitops/forecast/inventory";
+import {
+  HELM_RELEASE,
+  NAMESPACE_KIND,
+  PVC_KIND,
+  idOf,
+  isKind,
+} from "../../../gitops/forecast/inventory";
 import type { Ref } from "../../../gitops/forecast/inventory";
 import { releaseTarget } from "../../../gitops/forecast/releases";
 

@@ -4,12 +4,12 @@ import { vmNameLookup } from "../../../base/clusterConfig";
 import { isUnanswered } from "../../../base/errors";
 import { describeVolumeLoss, localVolumeNode } from "../../clients/localData";
 import { observeLocalData } from "../../clients/localData";
-import { isVolumeClaim, parseManifests } from "../../../clients/helm/manifests";
+import { isPvc, parseManifests } from "../../../clients/helm/manifests";
 import type { HelmState } from "../../../clients/helm/release";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { getPersistentVolume, getPvc } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../../clients/kube/volumes";
-import { giteaClaimName } from "../../contract/giteaPvc";
+import { giteaPvcName } from "../../contract/giteaPvc";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { openWorkerDisks } from "../../../observation/workerDisks";
 
@@ -27,13 +27,13 @@ export interface GiteaVolumeFault {
   /** `its volume is on the node kw1` */
   why: string;
   claim: KubePvc;
-  /** Undefined: the claim still waits for one. */
+  /** Undefined: the PVC still waits for one. */
   volume: PersistentVolume | undefined;
 }
 
 /**
  * Why Gitea needs a new volume to run on the node. Undefined if it does not, if that is unknown, or
- * if the user provides the claim or the volume: the chart could not create those again.
+ * if the user provides the PVC or the volume: the chart could not create those again.
  */
 export async function findGiteaVolumeFault(
   context: Context,
@@ -41,9 +41,9 @@ export async function findGiteaVolumeFault(
   node: string,
 ): Promise<GiteaVolumeFault | undefined> {
   const { namespace, values, manifest } = release;
-  const name = giteaClaimName(values);
+  const name = giteaPvcName(values);
   const manifests = await parseManifests(manifest, namespace);
-  const stated = manifests.find((one) => isVolumeClaim(one) && one.name === name);
+  const stated = manifests.find((one) => isPvc(one) && one.name === name);
   if (stated === undefined || namedVolume.safeParse(stated.content).success) return undefined;
   const objects = context.pool.releases().cluster.objects(context);
   const claim = await getPvc(objects, { namespace, name });

@@ -13,7 +13,7 @@ import { mayGitNodeBeDown } from "../../../provider/resources/gitSeed/server";
 import { unreadyWorkloads, warnLines } from "../../../provider/resources/shared/addOns";
 import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "./canStart";
 import type { GiteaVolumeFault } from "./canStart";
-import { releaseGiteaClaim } from "./release";
+import { releaseGiteaPvc } from "./release";
 import { workloadsOfRelease } from "../../../provider/resources/seed/look";
 import type { Inputs } from "../../../provider/resources/seed/state";
 
@@ -115,7 +115,7 @@ export async function warnOfNewGiteaVolume(
   );
 }
 
-/** Removes the claim if it is still unusable after Helm's upgrade. The caller restores it. */
+/** Removes the PVC if it is still unusable after Helm's upgrade. The caller restores it. */
 export async function giveUpUnusableGiteaVolume(
   context: Context,
   wanted: Inputs,
@@ -128,7 +128,7 @@ export async function giveUpUnusableGiteaVolume(
   const workloads = await workloadsOfRelease(release, wanted);
   try {
     await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
-      releaseGiteaClaim(context, fault.claim, workloads, manager),
+      releaseGiteaPvc(context, fault.claim, workloads, manager),
     );
   } finally {
     context.pool.releases().forget();

@@ -1,13 +1,13 @@
 /**
- * Takes away a claim with which Gitea cannot start. A claim cannot change its volume.
+ * Takes away a PVC with which Gitea cannot start. A PVC cannot change its volume.
  *
  * Example: Helm has pinned Gitea to kw2, and its volume is on kw1. The steps are:
  * 1. Retain the volume, so that no provisioner erases it.
  * 2. Scale Gitea to 0. A pod that is still pinned to kw1 would bind the next claim there.
- * 3. Delete its pods, which keep the claim from going.
- * 4. Delete the claim.
+ * 3. Delete its pods, which keep the PVC from going.
+ * 4. Delete the PVC.
  *
- * The seed then restores the claim and the replicas, as it does after any damage. So the next run
+ * The seed then restores the PVC and the replicas, as it does after any damage. So the next run
  * continues after an interruption at any step.
  */
 import { z } from "zod";
@@ -15,13 +15,13 @@ import { ProviderError } from "../../../base/errors";
 import { PollAgain, poll } from "../../../base/wait";
 import type { Workload } from "../../../clients/helm/manifests";
 import { warnCall } from "../../../clients/host/operation";
-import { describeRetainedClaim, retainHeldVolumes } from "../../clients/heldPvcs";
+import { describeRetainedPvc, retainHeldVolumes } from "../../clients/heldPvcs";
 import { KubeRestClient, isConditionTrue } from "../../../clients/kube/objectClient";
 import type { KubeObject } from "../../../clients/kube/objectClient";
 import { parsePod } from "../../../clients/kube/objects";
 import { podApiPath, podsApiPath } from "../../../clients/kube/podPaths";
 import {
-  mountedClaims,
+  mountedPvcs,
   getPersistentVolume,
   getPvc,
   pvcApiPath,
@@ -38,13 +38,13 @@ const workloadSpec = z.object({ template: z.object({ spec: podSpec }) });
 const owners = z.array(z.object({ kind: z.string() })).default([]);
 
 const usesClaim = (spec: unknown, { metadata }: KubePvc): boolean =>
-  mountedClaims({ spec }).includes(metadata.name);
+  mountedPvcs({ spec }).includes(metadata.name);
 
 const apiFor = (context: Context): KubeRestClient =>
   new KubeRestClient(context.pool.releases().cluster, context);
 
-/** Deletes the claim, and keeps its volume. `manager`: the field manager of the workloads. */
-export async function releaseGiteaClaim(
+/** Deletes the PVC, and keeps its volume. `manager`: the field manager of the workloads. */
+export async function releaseGiteaPvc(
   context: Context,
   claim: KubePvc,
   workloads: readonly Workload[],
@@ -83,7 +83,7 @@ async function keepHeldVolumes(
 ): Promise<void> {
   const held = await retainHeldVolumes(apiFor(context), pods.map(parsePod));
   for (const claim of held.filter(({ name }) => name !== own)) {
-    warnCall(context, describeRetainedClaim(claim));
+    warnCall(context, describeRetainedPvc(claim));
   }
 }
 

@@ -1,5 +1,5 @@
-# What the controllers retain, and how. It is the rule of pvcs/contract/retention.ts for a guest, which
-# has no Node. tests/scripts/retention.test.ts gives both the same cases.
+# What the controllers retain, and how. It is the rule of pvcs/contract/retention.ts for a guest,
+# which has no Node. tests/scripts/retention.test.ts gives both the same cases.
 K0S_RETAIN='{"metadata":{"labels":{"pulumi-microvm/former-policy":"Delete"}},'
 K0S_RETAIN=$K0S_RETAIN'"spec":{"persistentVolumeReclaimPolicy":"Retain"}}'
 

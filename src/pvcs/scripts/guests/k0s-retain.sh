@@ -2,7 +2,7 @@
 # Gives the volumes of a restored cluster the reclaim policy Retain, before the cluster runs.
 #
 # Example: the volume of shop/data had the policy Delete in the backup. Later it was retained, and a
-# commit removed the claim. After the restore, Flux deletes that claim again, and the provisioner
+# commit removed the PVC. After the restore, Flux deletes that claim again, and the provisioner
 # would erase the volume.
 #
 # A provisioner erases only a released volume, and only kube-controller-manager releases one. So k0s

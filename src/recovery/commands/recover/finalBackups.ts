@@ -7,8 +7,8 @@ import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { backUpClaimsAndReport } from "../../../backups/commands/pvcs/backup";
-import { withClaimWork } from "../../../pvcs/commands/work";
+import { backUpPvcsAndReport } from "../../../backups/commands/pvcs/backup";
+import { withPvcWork } from "../../../pvcs/commands/work";
 import { backUpClusterAndReport } from "../../../backups/commands/cluster/backup";
 import { asFault } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
@@ -45,7 +45,7 @@ export async function makeFinalBackups(
   }
   const hasData = ({ metadata }: { metadata: PvcName }): boolean =>
     !waiting.includes(pvcTitle(metadata));
-  const ofClaims = withClaimWork(context, (work) => backUpClaimsAndReport(terminal, work, hasData));
+  const ofClaims = withPvcWork(context, (work) => backUpPvcsAndReport(terminal, work, hasData));
   missing.push(...(await attempt("the PVCs", ofClaims)));
 
   const remedy = `Repeat it: ${ownCommand("backup")}`;

@@ -13,18 +13,18 @@ import type { Context } from "../../../provider/lifecycle/resource";
 import { searchMemberDisks } from "../../../pvcs/observation/directories";
 import type { SiteModel } from "../../../site/model";
 import { interimName, selectInterimVolumes } from "../../../pvcs/commands/interim";
-import { listClaimBackups } from "../../../backups/commands/cluster/search";
-import type { BackupSearch, ClaimBackupsInBucket } from "../../../backups/commands/cluster/search";
-import { giteaClaimInSite } from "../../../pvcs/site/giteaPvc";
+import { listPvcBackups } from "../../../backups/commands/cluster/search";
+import type { BackupSearch, PvcBackupsInBucket } from "../../../backups/commands/cluster/search";
+import { giteaPvcInSite } from "../../../pvcs/site/giteaPvc";
 import { findGiteaDirectory } from "../../../pvcs/commands/giteaPvc";
-import type { ClaimFacts, FoundDirectory } from "./pvcFacts";
+import type { PvcFacts, FoundDirectory } from "./pvcFacts";
 import { surveyVolumes } from "./cluster/volumes";
 import type { LostStorage, SurveyedVolume } from "./cluster/volumes";
-import { judgeLocalClaims, observeWorkerRoom } from "./observeRoom";
-import { followRenamedClaims } from "./renamedPvcs";
+import { judgeLocalPvcs, observeWorkerRoom } from "./observeRoom";
+import { followRenamedPvcs } from "./renamedPvcs";
 
 /** The volumes that the recovered cluster will have. */
-export interface KnownVolumes extends Pick<ClaimFacts, "cluster" | "owed"> {
+export interface KnownVolumes extends Pick<PvcFacts, "cluster" | "owed"> {
   all: readonly PersistentVolume[];
   /** Those that the claims of apps have, or had when they began to wait. */
   surveyed: readonly SurveyedVolume[];
@@ -39,7 +39,7 @@ export async function surveyKnownVolumes(
 ): Promise<Omit<KnownVolumes, "cluster">> {
   const objects = lost.hasApi ? context.pool.cluster().objects(context) : undefined;
   const interim = await selectInterimVolumes(all, objects);
-  const ofApps = all.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaClaimInSite(model));
+  const ofApps = all.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaPvcInSite(model));
   const bound = ofApps.filter((one) => isVolumeBound(one) && !interim.includes(one));
   const isBound = (claim: string): boolean =>
     bound.some(({ spec }) => pvcTitle(spec.claimRef) === claim);
@@ -63,18 +63,18 @@ export async function surveyKnownVolumes(
   };
 }
 
-interface Circumstances extends Pick<ClaimFacts, "recovery"> {
+interface Circumstances extends Pick<PvcFacts, "recovery"> {
   lostVms: readonly string[];
   /** Those of the GitOps tree. */
   objects: readonly TreeObject[];
 }
 
-export async function observeClaimFacts(
+export async function observePvcFacts(
   context: Context,
   search: BackupSearch,
   known: KnownVolumes,
   { recovery, lostVms, objects }: Circumstances,
-): Promise<ClaimFacts> {
+): Promise<PvcFacts> {
   const { cluster, surveyed: volumes, owed } = known;
   const needsBackups =
     cluster.state !== "running" ||
@@ -83,20 +83,20 @@ export async function observeClaimFacts(
     (recovery !== undefined && (recovery.isClusterReplaced || recovery.unheld.length > 0));
   const backups = needsBackups ? await listBackupsOfApps(search, known) : NO_BACKUPS;
   const disks = await observeDisks(context, known, lostVms);
-  const classes = await listStatedClaims(objects);
+  const classes = await listStatedPvcs(objects);
   return {
     cluster,
     volumes,
     owed,
     recovery,
     ...backups,
-    snapshots: await followRenamedClaims(backups.snapshots, objects, {
+    snapshots: await followRenamedPvcs(backups.snapshots, objects, {
       stated: [...classes.keys()],
       known: [...volumes, ...owed].map(({ claim }) => claim),
     }),
     ...disks,
     workers: await observeWorkerRoom(context, search.model, known.all, lostVms),
-    isLocal: await judgeLocalClaims(search.model, objects, classes),
+    isLocal: await judgeLocalPvcs(search.model, objects, classes),
     giteaDirectory: findGiteaDirectory(search.model, disks.directories)?.volume,
     stated: [...classes.keys()],
     hasTree: search.model.gitOps?.tree !== undefined,
@@ -104,14 +104,14 @@ export async function observeClaimFacts(
   };
 }
 
-const NO_BACKUPS: ClaimBackupsInBucket = { snapshots: new Map(), isBucketUnread: false };
+const NO_BACKUPS: PvcBackupsInBucket = { snapshots: new Map(), isBucketUnread: false };
 
 /** Leaves out those of Gitea: `up` fills its new volume with a later state of the repository. */
 async function listBackupsOfApps(
   search: BackupSearch,
   { all }: KnownVolumes,
-): Promise<ClaimBackupsInBucket> {
-  const backups = await listClaimBackups(search, all);
+): Promise<PvcBackupsInBucket> {
+  const backups = await listPvcBackups(search, all);
   const address = search.model.cluster?.backup?.bucket?.address;
   if (address !== undefined && !backups.isBucketUnread && backups.snapshots.size === 0) {
     search.remarks.push(
@@ -119,7 +119,7 @@ async function listBackupsOfApps(
         "check that address, and the names of the project and the stack.",
     );
   }
-  backups.snapshots.delete(giteaClaimInSite(search.model) ?? "");
+  backups.snapshots.delete(giteaPvcInSite(search.model) ?? "");
   return backups;
 }
 
@@ -127,7 +127,7 @@ async function observeDisks(
   context: Context,
   { all, surveyed }: KnownVolumes,
   lostVms: readonly string[],
-): Promise<Pick<ClaimFacts, "directories" | "unreadVms">> {
+): Promise<Pick<PvcFacts, "directories" | "unreadVms">> {
   const missed = surveyed.filter(({ data }) => data === "gone").map(({ name }) => name);
   const released = all.filter(
     (one) => !isVolumeBound(one) && !surveyed.some(({ name }) => name === one.metadata.name),
@@ -151,7 +151,7 @@ function withReleasedVolume(
 /** The names that the pods and PVCs of each release get. */
 export async function listReleases(
   objects: readonly TreeObject[],
-): Promise<NonNullable<ClaimFacts["releases"]>> {
+): Promise<NonNullable<PvcFacts["releases"]>> {
   const releases = objects.filter(isHelmRelease).map(async (release) => {
     const { object } = await release.read();
     const { namespace, releaseName } = helmReleaseNames(release, object);
@@ -174,7 +174,7 @@ const statefulSet = z.object({
  * The claims of the tree, and those of its StatefulSets, each with the storage class that it names.
  * A chart's claims are not known here.
  */
-export async function listStatedClaims(
+export async function listStatedPvcs(
   objects: readonly TreeObject[],
 ): Promise<Map<string, string | undefined>> {
   const claims = new Map<string, string | undefined>();

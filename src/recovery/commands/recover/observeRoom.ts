@@ -11,7 +11,7 @@ import type { TreeObject } from "../../../gitops/tree/objects";
 import { askMember } from "../../../observation/workerDisks";
 import type { Context } from "../../../provider/lifecycle/resource";
 import type { SiteModel, VmModel, VolumeModel } from "../../../site/model";
-import type { ClaimFacts, WorkerRoom } from "./pvcFacts";
+import type { PvcFacts, WorkerRoom } from "./pvcFacts";
 import { USABLE_DISK_SHARE } from "./placement";
 
 const OPENEBS_CLASS = "openebs-hostpath";
@@ -73,11 +73,11 @@ async function measure(
  * For the PVCs of which the cluster has no volume. `classes`: by PVC, if the tree states one. If a
  * site has other storage than OpenEBS, a chart may have put its PVC there.
  */
-export async function judgeLocalClaims(
+export async function judgeLocalPvcs(
   { gitOps }: SiteModel,
   objects: readonly TreeObject[],
   classes: ReadonlyMap<string, string | undefined>,
-): Promise<ClaimFacts["isLocal"]> {
+): Promise<PvcFacts["isLocal"]> {
   const seeds = (gitOps?.seeds ?? []).map(({ name }) => name);
   const local = seeds.includes("openebs") ? [OPENEBS_CLASS] : [];
   let hasOther = seeds.includes("rookCeph") || local.length === 0;

@@ -7,8 +7,8 @@
  */
 import { DAY_MS } from "../../../base/wait";
 import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
-import type { ClaimSnapshot } from "../../../backups/clients/receipts";
-import type { BackedUpClaim } from "../../../backups/clients/renames";
+import type { PvcSnapshot } from "../../../backups/clients/receipts";
+import type { BackedUpPvc } from "../../../backups/clients/renames";
 import {
   describeRunMoments,
   formatSpread,
@@ -18,30 +18,30 @@ import {
 import type { BackupRun } from "../../../backups/clients/runs";
 import { splitPvcTitle } from "../../../clients/kube/volumes";
 import { list } from "../../../contract/plural";
-import { isClaimCertain, namespaceOfClaim } from "./pvcFacts";
-import type { ClaimFacts, ClaimFate, RestoreFate } from "./pvcFacts";
+import { isPvcCertain, namespaceOfPvc } from "./pvcFacts";
+import type { PvcFacts, PvcFate, RestoreFate } from "./pvcFacts";
 
 const BACKUPS_ENDED_MS = 2 * DAY_MS;
 
-export interface ClaimChoice {
+export interface PvcChoice {
   /** With the best backup for this claim alone. */
-  fate: ClaimFate;
+  fate: PvcFate;
   /** The backups of its last volume. A backup that somebody has chosen for it is not among them. */
-  line: readonly ClaimSnapshot[];
+  line: readonly PvcSnapshot[];
 }
 
-const toBackedUpClaim = (title: string, snapshots: readonly ClaimSnapshot[]): BackedUpClaim => ({
+const toBackedUpClaim = (title: string, snapshots: readonly PvcSnapshot[]): BackedUpPvc => ({
   name: splitPvcTitle(title),
   snapshots: [...snapshots],
 });
 
 /** Keeps the order. If no run fits a namespace, each of its claims keeps its own backup. */
-export function alignToOneRun(choices: readonly ClaimChoice[], facts: ClaimFacts): ClaimFate[] {
+export function alignToOneRun(choices: readonly PvcChoice[], facts: PvcFacts): PvcFate[] {
   const inBucket = [...facts.snapshots].map(([title, all]) => toBackedUpClaim(title, all));
-  const aligned = new Map<ClaimFate, ClaimFate>();
-  for (const namespace of new Set(choices.map(({ fate }) => namespaceOfClaim(fate.claim)))) {
+  const aligned = new Map<PvcFate, PvcFate>();
+  for (const namespace of new Set(choices.map(({ fate }) => namespaceOfPvc(fate.claim)))) {
     const lost = choices.flatMap(({ fate, line }) => {
-      if (fate.action !== "restore" || namespaceOfClaim(fate.claim) !== namespace) return [];
+      if (fate.action !== "restore" || namespaceOfPvc(fate.claim) !== namespace) return [];
       return line.includes(fate.snapshot) ? { fate, usable: listUsableBackups(fate, line) } : [];
     });
     if (lost.length < 2) continue;
@@ -57,26 +57,26 @@ export function alignToOneRun(choices: readonly ClaimChoice[], facts: ClaimFacts
 }
 
 /** A backup that names no volume may be another volume's, so a claim does not go back to it. */
-function listUsableBackups({ snapshot }: RestoreFate, line: ClaimChoice["line"]): ClaimSnapshot[] {
+function listUsableBackups({ snapshot }: RestoreFate, line: PvcChoice["line"]): PvcSnapshot[] {
   const earlier = line.slice(0, line.indexOf(snapshot));
   return [...earlier.filter((one) => one.receipt?.volume && !isSnapshotIncomplete(one)), snapshot];
 }
 
 /** A PVC that was deleted, or whose backups were turned off, must not take the others far back. */
-function isNoPartOf(run: BackupRun, { claim, snapshot }: RestoreFate, facts: ClaimFacts): boolean {
+function isNoPartOf(run: BackupRun, { claim, snapshot }: RestoreFate, facts: PvcFacts): boolean {
   const age = Date.parse(run.time) - snapshotMoment(snapshot);
   if (!run.isComplete || age < 0) return false;
-  return age > BACKUPS_ENDED_MS || !isClaimCertain(claim, facts);
+  return age > BACKUPS_ENDED_MS || !isPvcCertain(claim, facts);
 }
 
-const findInRun = (run: BackupRun, among: readonly ClaimSnapshot[]): ClaimSnapshot | undefined =>
+const findInRun = (run: BackupRun, among: readonly PvcSnapshot[]): PvcSnapshot | undefined =>
   [...run.backups.values()].find((one) => among.includes(one));
 
 /** For each namespace whose PVCs get backups: how well they fit each other, and the survivors. */
-export function describeMomentsOfApps(fates: readonly ClaimFate[], facts: ClaimFacts): string[] {
+export function describeMomentsOfApps(fates: readonly PvcFate[], facts: PvcFacts): string[] {
   const restored = fates.filter((one) => one.action === "restore");
-  return [...new Set(restored.map(({ claim }) => namespaceOfClaim(claim)))].flatMap((namespace) => {
-    const isOwn = ({ claim }: ClaimFate): boolean => namespaceOfClaim(claim) === namespace;
+  return [...new Set(restored.map(({ claim }) => namespaceOfPvc(claim)))].flatMap((namespace) => {
+    const isOwn = ({ claim }: PvcFate): boolean => namespaceOfPvc(claim) === namespace;
     const own = restored.filter(isOwn);
     const survivors = fates.filter((one) => isOwn(one) && mayBeNewer(one, facts));
     const lines = own.length > 1 ? [describeBackups(own, namespace)] : [];
@@ -87,11 +87,11 @@ export function describeMomentsOfApps(fates: readonly ClaimFate[], facts: ClaimF
   });
 }
 
-const mayBeNewer = ({ action }: ClaimFate, { cluster }: ClaimFacts): boolean =>
+const mayBeNewer = ({ action }: PvcFate, { cluster }: PvcFacts): boolean =>
   ["keep", "adopt", "resume"].includes(action) ||
   (action === "unchecked" && cluster.state !== "not read");
 
-const listNames = (fates: readonly ClaimFate[]): string =>
+const listNames = (fates: readonly PvcFate[]): string =>
   list(fates.map(({ claim }) => splitPvcTitle(claim).name));
 
 function describeBackups(fates: readonly RestoreFate[], namespace: string): string {

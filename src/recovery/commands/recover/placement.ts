@@ -9,8 +9,8 @@ import { getOrCreate, sum } from "../../../contract/collections";
 import { list } from "../../../contract/plural";
 import { BYTES_PER_MIB, MIB_PER_GIB, formatBytes, formatSize } from "../../../contract/sizes";
 import { refuseRecovery } from "../../../commands/terminal/errors";
-import { findVolumeOfClaim, namespaceOfClaim } from "./pvcFacts";
-import type { ClaimFacts, ClaimFate, RestoreFate, RestorePlace, WorkerRoom } from "./pvcFacts";
+import { findVolumeOfPvc, namespaceOfPvc } from "./pvcFacts";
+import type { PvcFacts, PvcFate, RestoreFate, RestorePlace, WorkerRoom } from "./pvcFacts";
 
 /** With a larger share of its disk in use, a kubelet evicts pods. */
 export const USABLE_DISK_SHARE = 0.85;
@@ -25,9 +25,9 @@ interface Group {
 }
 
 /** Keeps the order. Refuses if no worker has the room for a group. */
-export function placeRestoredClaims(fates: readonly ClaimFate[], facts: ClaimFacts): ClaimFate[] {
+export function placeRestoredPvcs(fates: readonly PvcFate[], facts: PvcFacts): PvcFate[] {
   const workers = facts.workers.map((one) => ({ ...one }));
-  const places = new Map<ClaimFate, RestorePlace>();
+  const places = new Map<PvcFate, RestorePlace>();
   const give = (group: Group, worker: WorkerRoom, movedFrom?: RestorePlace["movedFrom"]): void => {
     if (worker.spareBytes < group.bytes) refuseForRoom(group, worker);
     worker.spareBytes -= group.bytes;
@@ -56,14 +56,14 @@ export function placeRestoredClaims(fates: readonly ClaimFate[], facts: ClaimFac
 }
 
 /** Those that cannot move come first, and then the largest. */
-function listGroups(fates: readonly ClaimFate[], facts: ClaimFacts): Group[] {
+function listGroups(fates: readonly PvcFate[], facts: PvcFacts): Group[] {
   const local = fates
     .filter((one) => one.action === "restore")
     .filter((one) => isLocal(one, facts));
   const groups = new Map<string, Group>();
   for (const fate of local) {
-    const namespace = namespaceOfClaim(fate.claim);
-    const isBeside = ({ claim }: ClaimFate): boolean => namespaceOfClaim(claim) === namespace;
+    const namespace = namespaceOfPvc(fate.claim);
+    const isBeside = ({ claim }: PvcFate): boolean => namespaceOfPvc(claim) === namespace;
     const [home] = [fate, ...local.filter(isBeside)].flatMap((one) => findFormer(one, facts) ?? []);
     const group = getOrCreate(groups, `${namespace} ${home ?? ""}`, () => ({
       fates: [],
@@ -82,16 +82,16 @@ function listGroups(fates: readonly ClaimFate[], facts: ClaimFacts): Group[] {
   );
 }
 
-function isLocal({ claim }: RestoreFate, facts: ClaimFacts): boolean {
-  const volume = findVolumeOfClaim(claim, facts);
+function isLocal({ claim }: RestoreFate, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(claim, facts);
   return volume ? volume.node !== undefined : facts.isLocal(claim);
 }
 
 /** The worker that an interrupted command has chosen, or else the last one that has had it. */
-function findFormer({ claim, snapshot }: RestoreFate, facts: ClaimFacts): string | undefined {
+function findFormer({ claim, snapshot }: RestoreFate, facts: PvcFacts): string | undefined {
   const source = facts.owed.find((one) => one.claim === claim)?.source;
   const chosen = source?.kind === "backup" ? source.node : undefined;
-  const volume = findVolumeOfClaim(claim, facts);
+  const volume = findVolumeOfPvc(claim, facts);
   // A restored cluster does not know that the PVC has moved since.
   const { cluster } = facts;
   const isLater = cluster.state === "from backup" && Date.parse(snapshot.time) > cluster.made;
@@ -100,12 +100,12 @@ function findFormer({ claim, snapshot }: RestoreFate, facts: ClaimFacts): string
 }
 
 /** The worker that has the data of a claim, or a part of it. */
-function findPresent(fate: ClaimFate, facts: ClaimFacts): string | undefined {
+function findPresent(fate: PvcFate, facts: PvcFacts): string | undefined {
   if (fate.action === "adopt") return fate.node;
   const owed = facts.owed.find(({ claim }) => claim === fate.claim);
   const node = owed && "node" in owed.source ? owed.source.node : undefined;
   if (fate.action === "restore") return owed?.isBegun ? node : undefined;
-  const volume = findVolumeOfClaim(fate.claim, facts);
+  const volume = findVolumeOfPvc(fate.claim, facts);
   if (fate.action === "resume" && node !== undefined) return node;
   return volume?.data === "gone" ? undefined : volume?.node;
 }

@@ -24,8 +24,8 @@ import type { StackState } from "../../../commands/stack/state";
 import { readTreeOffline } from "../../../commands/stack/tree";
 import { refuseRecovery } from "../../../commands/terminal/errors";
 import { silentTerminal } from "../../../commands/terminal/terminal";
-import type { ClaimFacts, PlannedClaim } from "./pvcFacts";
-import { planClaimsForRecovery } from "./pvcPlan";
+import type { PvcFacts, PlannedPvc } from "./pvcFacts";
+import { planPvcsForRecovery } from "./pvcPlan";
 import { hasLostCeph, isCephStillLost } from "./cluster/ceph";
 import { describeLostHostPaths } from "./hostPaths";
 import {
@@ -37,7 +37,7 @@ import {
   requireReplaceableCluster,
 } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
-import { observeClaimFacts, surveyKnownVolumes } from "./observePvcs";
+import { observePvcFacts, surveyKnownVolumes } from "./observePvcs";
 import type { KnownVolumes } from "./observePvcs";
 import { refuseCrowdedHosts, refuseUnpushableTree } from "./readiness";
 import { toOpenRecovery } from "./record";
@@ -63,8 +63,8 @@ export interface RecoveryPlan {
   losses: SiteLosses;
   /** Only for a lost cluster. Without it, the cluster is made anew. */
   backup: OpenedClusterBackup | undefined;
-  facts: ClaimFacts;
-  claims: PlannedClaim[];
+  facts: PvcFacts;
+  claims: PlannedPvc[];
   isCephLost: boolean;
   /** That of an interrupted recovery. */
   record: RecoveryRecord | undefined;
@@ -109,8 +109,8 @@ export async function planRecovery(
   const known = live ?? (await readVolumesOfBackup(context, model, damage, backup));
   const recovery = record && toOpenRecovery(record);
   const objects = tree?.read.objects ?? [];
-  const facts = await observeClaimFacts(context, search, known, { recovery, lostVms, objects });
-  const claims = planClaimsForRecovery(facts);
+  const facts = await observePvcFacts(context, search, known, { recovery, lostVms, objects });
+  const claims = planPvcsForRecovery(facts);
   refuseUnreadWorkers(survey, facts, claims);
   const isCephLost =
     isCephStillLost(record, known.all) || (await hasLostCeph(context, model, lostVms));

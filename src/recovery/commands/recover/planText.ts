@@ -3,7 +3,7 @@ import { formatSnapshotTime } from "../../../backups/clients/history";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list } from "../../../contract/plural";
-import { describeClaimFate, describeUnknownClaims, describeUnusedData } from "./pvcText";
+import { describePvcFate, describeUnknownPvcs, describeUnusedData } from "./pvcText";
 import { hasLostHost, listMissingVolumes, listPlacedVms, listVmsWithLostImages } from "./losses";
 import { describeMomentsOfApps } from "./oneRun";
 import type { RecoveryPlan } from "./plan";
@@ -26,8 +26,8 @@ export function formatRecoveryPlan(plan: RecoveryPlan): string {
   const rows = [
     ...vmRows(plan),
     ...clusterRows(plan),
-    ...plan.claims.map((one): Row => [one.claim, describeClaimFate(one, plan.facts)]),
-    ...describeUnknownClaims(plan.claims, plan.facts),
+    ...plan.claims.map((one): Row => [one.claim, describePvcFate(one, plan.facts)]),
+    ...describeUnknownPvcs(plan.claims, plan.facts),
   ];
   const width = Math.min(24, Math.max(...rows.map(([subject]) => subject.length)));
   return [

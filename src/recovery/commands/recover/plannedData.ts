@@ -2,18 +2,18 @@
 import { splitPvcTitle } from "../../../clients/kube/volumes";
 import type { DataSource } from "../../../pvcs/contract/owedData";
 import type { PlannedData } from "../../contract/recovery";
-import { findVolumeOfClaim, isClusterCurrent } from "./pvcFacts";
-import type { ClaimFacts, ClaimFate } from "./pvcFacts";
+import { findVolumeOfPvc, isClusterCurrent } from "./pvcFacts";
+import type { PvcFacts, PvcFate } from "./pvcFacts";
 
-const isOwed = (claim: string, { owed }: ClaimFacts): boolean =>
+const isOwed = (claim: string, { owed }: PvcFacts): boolean =>
   owed.some((one) => one.claim === claim);
 
-export const listPlannedData = (fates: readonly ClaimFate[], facts: ClaimFacts): PlannedData[] =>
+export const listPlannedData = (fates: readonly PvcFate[], facts: PvcFacts): PlannedData[] =>
   fates.flatMap((fate) => {
     const source = chooseDataSource(fate, facts);
     if (source === undefined) return [];
     const ready = fate.action === "resume" ? fate.owed.ready : undefined;
-    const seen = findVolumeOfClaim(fate.claim, facts);
+    const seen = findVolumeOfPvc(fate.claim, facts);
     return {
       claim: splitPvcTitle(fate.claim),
       source,
@@ -25,7 +25,7 @@ export const listPlannedData = (fates: readonly ClaimFate[], facts: ClaimFacts):
   });
 
 /** Undefined if the PVC need not wait. One that waits already always gets a source. */
-export function chooseDataSource(fate: ClaimFate, facts: ClaimFacts): DataSource | undefined {
+export function chooseDataSource(fate: PvcFate, facts: PvcFacts): DataSource | undefined {
   switch (fate.action) {
     case "restore":
       return { kind: "backup", snapshot: fate.snapshot.id, ...(fate.node && { node: fate.node }) };
@@ -42,7 +42,7 @@ export function chooseDataSource(fate: ClaimFate, facts: ClaimFacts): DataSource
     case "new":
     case "deleted": {
       if (!isOwed(fate.claim, facts)) return undefined;
-      const volume = findVolumeOfClaim(fate.claim, facts)?.name;
+      const volume = findVolumeOfPvc(fate.claim, facts)?.name;
       return volume === undefined ? { kind: "empty" } : { kind: "volume", volume };
     }
   }
@@ -52,8 +52,8 @@ export function chooseDataSource(fate: ClaimFate, facts: ClaimFacts): DataSource
  * A volume whose storage is down holds its pods by itself, and must stay the PVC's for the repair.
  * An app that the loss has not touched runs on.
  */
-function mustAwaitChoice(claim: string, facts: ClaimFacts): boolean {
-  const volume = findVolumeOfClaim(claim, facts);
+function mustAwaitChoice(claim: string, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(claim, facts);
   if (volume === undefined || isOwed(claim, facts)) return true;
   if (volume.doubt !== undefined) return false;
   const isUntouched = isClusterCurrent(facts) && !facts.recovery?.unheld.includes(claim);

@@ -1,6 +1,6 @@
-/** What a recovery has observed of the claims, and what it can decide for each. */
+/** What a recovery has observed of the PVCs, and what it can decide for each. */
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
-import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import type { DataSource } from "../../../pvcs/contract/owedData";
 import type { SurveyedVolume } from "./cluster/volumes";
 
@@ -17,12 +17,12 @@ export type ClusterKnowledge =
 export interface OpenRecovery {
   since: number;
   isClusterReplaced: boolean;
-  /** The claims that it was to fill, and that no record in the cluster has held. */
+  /** The PVCs that it was to fill, and that no record in the cluster has held. */
   unheld: readonly string[];
 }
 
-/** A claim that an interrupted command has left waiting for its data. */
-export interface OwedClaim {
+/** A PVC that an interrupted command has left waiting for its data. */
+export interface OwedPvc {
   claim: string;
   source: DataSource;
   /** The volume that has all that data, if one has survived. */
@@ -47,20 +47,20 @@ export interface FoundDirectory extends VolumeDirectory {
   releasedFrom?: string | undefined;
 }
 
-/** A claim is named NAMESPACE/NAME. */
-export interface ClaimFacts {
+/** A PVC is named NAMESPACE/NAME. */
+export interface PvcFacts {
   cluster: ClusterKnowledge;
   /** The bound volumes that the cluster knows, and those that it has taken from owed claims. */
   volumes: readonly SurveyedVolume[];
-  owed: readonly OwedClaim[];
+  owed: readonly OwedPvc[];
   workers: readonly WorkerRoom[];
-  /** Whether a claim of which the cluster has no volume is known to get a local one. */
+  /** Whether a PVC of which the cluster has no volume is known to get a local one. */
   isLocal: (claim: string) => boolean;
   /** All other directories of volumes on the disks that were read. */
   directories: readonly FoundDirectory[];
   /** The workers that have their disks, but were not read. */
   unreadVms: readonly string[];
-  /** The claims that the GitOps tree states. */
+  /** The PVCs that the GitOps tree states. */
   stated: readonly string[];
   /** Flux deletes from a replaced cluster what has left the tree. Only for texts. */
   hasTree?: boolean;
@@ -69,14 +69,14 @@ export interface ClaimFacts {
   /** The name of the former directory of our Gitea, which `up` fills anew. Only for texts. */
   giteaDirectory?: string | undefined;
   /** By claim, the oldest first. */
-  snapshots: ReadonlyMap<string, readonly ClaimSnapshot[]>;
+  snapshots: ReadonlyMap<string, readonly PvcSnapshot[]>;
   /** The user goes on without the backups in the bucket. */
   isBucketUnread: boolean;
   recovery: OpenRecovery | undefined;
 }
 
-/** Why only the user can choose the data of a claim. */
-export type ClaimDoubt =
+/** Why only the user can choose the data of a PVC. */
+export type PvcDoubt =
   | "two lines"
   | "newer volume lost"
   | "maybe on a disk"
@@ -96,61 +96,61 @@ export type ClaimDoubt =
 export interface RestorePlace {
   /** Absent if the volume may be on network storage. */
   node?: string | undefined;
-  /** Present if that is not the worker that has had the claim. */
+  /** Present if that is not the worker that has had the PVC. */
   movedFrom?: { node: string; cause: "left" | "room" } | undefined;
 }
 
-export type ClaimFate = { claim: string } & (
-  | ({ action: "restore"; snapshot: ClaimSnapshot } & RestorePlace)
+export type PvcFate = { claim: string } & (
+  | ({ action: "restore"; snapshot: PvcSnapshot } & RestorePlace)
   /** Its directory has survived on a worker, but the cluster will not know its volume. */
   | { action: "adopt"; volume: string; node: string; path: string }
   /** It gets what an interrupted command was to give it. */
-  | { action: "resume"; owed: OwedClaim }
+  | { action: "resume"; owed: OwedPvc }
   | { action: "keep"; node?: string | undefined }
   /**
    * `empty`: its volume is lost, and `new`: it has none; no disk and no backup has data for these.
-   * `deleted`: only old backups tell of the claim.
+   * `deleted`: only old backups tell of the PVC.
    */
   | { action: "empty" | "new" | "deleted" | "unchecked" }
-  | { action: "undecided"; doubt: ClaimDoubt }
+  | { action: "undecided"; doubt: PvcDoubt }
 );
-export type RestoreFate = Extract<ClaimFate, { action: "restore" }>;
+export type RestoreFate = Extract<PvcFate, { action: "restore" }>;
 
-/** Data that the claim does not get, and that may have writes which it then lacks. */
-export interface OtherClaimData {
-  /** `isOwn`: a fact ties it to this claim. */
+/** Data that the PVC does not get, and that may have writes which it then lacks. */
+export interface OtherPvcData {
+  /** `isOwn`: a fact ties it to this PVC. */
   directories: { volume: string; vm: string; isOwn: boolean }[];
-  snapshots: ClaimSnapshot[];
+  snapshots: PvcSnapshot[];
   /** Another claim that has had its last volume, and has backups of that. */
   formerClaim?: string | undefined;
 }
 
-export type PlannedClaim = ClaimFate & { other: OtherClaimData };
+export type PlannedPvc = PvcFate & { other: OtherPvcData };
 
-/** Whether the cluster knows all that has happened to its claims. */
-export const isClusterCurrent = ({ cluster, recovery }: ClaimFacts): boolean =>
+/** Whether the cluster knows all that has happened to its PVCs. */
+export const isClusterCurrent = ({ cluster, recovery }: PvcFacts): boolean =>
   cluster.state === "running" && recovery?.isClusterReplaced !== true;
 
 /** The volumes and the directories that have the data, or are to get it. */
-export const listOwedVolumes = ({ source, ready }: OwedClaim): string[] =>
+export const listOwedVolumes = ({ source, ready }: OwedPvc): string[] =>
   [ready ?? [], "volume" in source ? source.volume : []].flat();
 
-/** Those that the claim gets. */
-export function listVolumesOfFate(fate: ClaimFate): string[] {
+/** Those that the PVC gets. */
+export function listVolumesOfFate(fate: PvcFate): string[] {
   if (fate.action === "adopt") return [fate.volume];
   return fate.action === "resume" ? listOwedVolumes(fate.owed) : [];
 }
 
-export const namespaceOfClaim = (title: string): string => title.split("/")[0] ?? "";
+export const namespaceOfPvc = (title: string): string => title.split("/")[0] ?? "";
 
-export const findVolumeOfClaim = (claim: string, facts: ClaimFacts): SurveyedVolume | undefined =>
+export const findVolumeOfPvc = (claim: string, facts: PvcFacts): SurveyedVolume | undefined =>
   facts.volumes.find((one) => one.claim === claim);
 
 /**
  * Whether the PVC will exist. Its backups, and those of the cluster, can tell of one that a commit
  * has deleted since. A chart's PVCs are not known, but usually have the name of their release.
  */
-export function isClaimCertain(claim: string, facts: ClaimFacts): boolean {
+export function isPvcCertain(claim: string, facts: PvcFacts): boolean {
   const { stated, volumes, hasTree, releases = [] } = facts;
   if (stated.includes(claim)) return true;
   const mayBePruned = hasTree === true && !isClusterCurrent(facts);
@@ -160,7 +160,7 @@ export function isClaimCertain(claim: string, facts: ClaimFacts): boolean {
 }
 
 /** Whether a provisioner has made its volume during the open recovery. */
-export function hasStartedEmpty(claim: string, facts: ClaimFacts): boolean {
-  const volume = findVolumeOfClaim(claim, facts);
+export function hasStartedEmpty(claim: string, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(claim, facts);
   return volume?.isChosen === false && volume.since >= (facts.recovery?.since ?? Infinity);
 }

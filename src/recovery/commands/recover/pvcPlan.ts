@@ -1,37 +1,37 @@
 /**
- * Decides what happens to each claim in a recovery. Pure.
+ * Decides what happens to each PVC in a recovery. Pure.
  *
- * A claim gets the newest data of its own line that is within reach, or the plan names that data.
+ * A PVC gets the newest data of its own line that is within reach, or the plan names that data.
  * A line is a row of volumes, each of which was chosen to follow the previous one. Example:
  *
  *     volume A   on hv2, whose link is cut    a backup on Monday
  *     volume B   restored from Monday         backups on Tuesday and Wednesday
  *
- * B ends the line. So the claim gets B's directory if a disk has it, and otherwise Wednesday. If B
+ * B ends the line. So the PVC gets B's directory if a disk has it, and otherwise Wednesday. If B
  * had started empty, there would be two lines, and the user chooses. The same holds if A has a
  * backup of Friday, and B is lost: either hv2 has returned, or B was only a rehearsal.
  *
- * A claim that is owed data keeps that source. Then the backups of each namespace are aligned to
+ * A PVC that is owed data keeps that source. Then the backups of each namespace are aligned to
  * one run, and each gets its worker.
  */
 import { DAY_MS } from "../../../base/wait";
-import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
 import {
   hasStartedEmpty,
   isClusterCurrent,
   listOwedVolumes,
   listVolumesOfFate,
-  namespaceOfClaim,
+  namespaceOfPvc,
 } from "./pvcFacts";
 import type {
-  ClaimDoubt,
-  ClaimFacts,
-  ClaimFate,
+  PvcDoubt,
+  PvcFacts,
+  PvcFate,
   FoundDirectory,
-  OtherClaimData,
-  OwedClaim,
-  PlannedClaim,
+  OtherPvcData,
+  OwedPvc,
+  PlannedPvc,
 } from "./pvcFacts";
 import {
   hasBackupAfter,
@@ -39,42 +39,42 @@ import {
   hasSurvived,
   isOnlyAttempted,
   lastCompleteSnapshot,
-  listClaimVolumes,
+  listPvcVolumes,
   mayHaveData,
 } from "./pvcVolumes";
-import type { ClaimVolume } from "./pvcVolumes";
+import type { PvcVolume } from "./pvcVolumes";
 import type { SurveyedVolume } from "./cluster/volumes";
 import { alignToOneRun } from "./oneRun";
-import { placeRestoredClaims } from "./placement";
+import { placeRestoredPvcs } from "./placement";
 
-/** A claim whose backups have ended so long before those of the others was probably deleted. */
+/** A PVC whose backups have ended so long before those of the others was probably deleted. */
 const DELETED_AFTER_MS = 8 * DAY_MS;
 
-/** The facts about one claim. */
+/** The facts about one PVC. */
 interface ClaimCase {
   claim: string;
-  facts: ClaimFacts;
-  volumes: ClaimVolume[];
-  /** The last volume of each line that the claim may continue. */
-  ends: ClaimVolume[];
+  facts: PvcFacts;
+  volumes: PvcVolume[];
+  /** The last volume of each line that the PVC may continue. */
+  ends: PvcVolume[];
   bound: SurveyedVolume | undefined;
-  /** Directories with files that no fact ties to a claim, and that may be of this one. */
+  /** Directories with files that no fact ties to a PVC, and that may be of this one. */
   untied: FoundDirectory[];
-  owed: OwedClaim | undefined;
+  owed: OwedPvc | undefined;
 }
 
 /** Refuses if no worker has the room for a backup. */
-export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
+export function planPvcsForRecovery(facts: PvcFacts): PlannedPvc[] {
   const untied = listUntiedDirectories(facts);
   const cases = listClaimsToPlan(facts).map((claim): ClaimCase => {
-    const volumes = listClaimVolumes(claim, facts);
+    const volumes = listPvcVolumes(claim, facts);
     return {
       claim,
       facts,
       volumes,
       ends: findEndsOfLines(volumes, facts),
       bound: volumes.find(({ bound }) => bound)?.bound,
-      untied: untied.filter(({ pod = claim }) => namespaceOfClaim(pod) === namespaceOfClaim(claim)),
+      untied: untied.filter(({ pod = claim }) => namespaceOfPvc(pod) === namespaceOfPvc(claim)),
       owed: facts.owed.find((one) => one.claim === claim),
     };
   });
@@ -85,15 +85,15 @@ export function planClaimsForRecovery(facts: ClaimFacts): PlannedClaim[] {
     const line = snapshots.filter(({ id }) => id !== bound?.restoredFrom);
     return { fate: decideFate(one), line };
   });
-  const fates = placeRestoredClaims(alignToOneRun(choices, facts), facts);
+  const fates = placeRestoredPvcs(alignToOneRun(choices, facts), facts);
   return cases.flatMap((one, index) => {
     const fate = fates[index];
     return fate ? { ...fate, other: listOtherData(one, fate) } : [];
   });
 }
 
-/** The directories with files whose claim no volume, receipt or record names. */
-export function listUntiedDirectories(facts: ClaimFacts): FoundDirectory[] {
+/** The directories with files whose PVC no volume, receipt or record names. */
+export function listUntiedDirectories(facts: PvcFacts): FoundDirectory[] {
   const { volumes, snapshots, owed, directories } = facts;
   const tied = new Set([
     ...volumes.map(({ name }) => name),
@@ -103,14 +103,14 @@ export function listUntiedDirectories(facts: ClaimFacts): FoundDirectory[] {
   return directories.filter((one) => !one.isEmpty && !one.releasedFrom && !tied.has(one.volume));
 }
 
-function listClaimsToPlan(facts: ClaimFacts): string[] {
+function listClaimsToPlan(facts: PvcFacts): string[] {
   const { volumes, owed, recovery, stated, snapshots } = facts;
   const claims = [...volumes, ...owed].map(({ claim }) => claim).concat(recovery?.unheld ?? []);
   if (!isClusterCurrent(facts)) claims.push(...stated, ...snapshots.keys());
   return [...new Set(claims)].sort();
 }
 
-function findEndsOfLines(volumes: ClaimVolume[], facts: ClaimFacts): ClaimVolume[] {
+function findEndsOfLines(volumes: PvcVolume[], facts: PvcFacts): PvcVolume[] {
   // If the cluster is current, a later volume than its own is that of another cluster.
   const bound = isClusterCurrent(facts) ? volumes.findIndex((one) => one.bound) : -1;
   const known = bound < 0 ? volumes : volumes.slice(0, bound + 1);
@@ -122,15 +122,15 @@ function findEndsOfLines(volumes: ClaimVolume[], facts: ClaimFacts): ClaimVolume
   return withData.length > 0 ? withData : ends.slice(-1);
 }
 
-/** Undefined if the claim is owed nothing, or nothing that a new plan could lose. */
-function followOwedSource(one: ClaimCase): ClaimFate | undefined {
+/** Undefined if the PVC is owed nothing, or nothing that a new plan could lose. */
+function followOwedSource(one: ClaimCase): PvcFate | undefined {
   const { claim, facts, owed } = one;
   if (owed === undefined || hasEndedSince(one)) return undefined;
   const { source, ready } = owed;
   const resume = { claim, action: "resume", owed } as const;
   if (ready !== undefined) return resume;
   const all = [...facts.snapshots.values()].flat();
-  const restore = (snapshot: ClaimSnapshot | undefined): ClaimFate => {
+  const restore = (snapshot: PvcSnapshot | undefined): PvcFate => {
     if (snapshot !== undefined) return { claim, action: "restore", snapshot };
     return undecided(one, facts.isBucketUnread ? "backups not opened" : "source lost");
   };
@@ -142,7 +142,7 @@ function followOwedSource(one: ClaimCase): ClaimFate | undefined {
     }
     case "volume":
     case "directory": {
-      const isOfSource = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === source.volume;
+      const isOfSource = ({ receipt }: PvcSnapshot): boolean => receipt?.volume === source.volume;
       if (source.kind === "directory" && mayHaveDirectory(source, facts)) return resume;
       const own = all.filter((each) => isOfSource(each) && !isSnapshotIncomplete(each));
       return restore(own.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)).at(-1));
@@ -157,15 +157,15 @@ function followOwedSource(one: ClaimCase): ClaimFate | undefined {
   }
 }
 
-/** A claim that waits gets no backup. So a later one shows that a restored record is outdated. */
+/** A PVC that waits gets no backup. So a later one shows that a restored record is outdated. */
 const hasEndedSince = ({ claim, facts: { cluster, snapshots } }: ClaimCase): boolean =>
   cluster.state === "from backup" &&
   (snapshots.get(claim) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
 
-const mayHaveDirectory = ({ volume }: { volume: string }, facts: ClaimFacts): boolean =>
+const mayHaveDirectory = ({ volume }: { volume: string }, facts: PvcFacts): boolean =>
   facts.unreadVms.length > 0 || facts.directories.some((one) => one.volume === volume);
 
-function decideFate(one: ClaimCase): ClaimFate {
+function decideFate(one: ClaimCase): PvcFate {
   const { claim, facts, ends } = one;
   const [end, secondEnd] = ends;
   if (seemsDeleted(one)) return { claim, action: "deleted" };
@@ -179,14 +179,14 @@ function decideFate(one: ClaimCase): ClaimFate {
   return { claim, action: "adopt", volume, node, path };
 }
 
-const undecided = ({ claim }: ClaimCase, doubt: ClaimDoubt): ClaimFate => ({
+const undecided = ({ claim }: ClaimCase, doubt: PvcDoubt): PvcFate => ({
   claim,
   action: "undecided",
   doubt,
 });
 
 /** Whether the directory has the name of the volume, but may lack its last writes. */
-function mayBeStaleCopy(volume: ClaimVolume, { directories }: ClaimFacts): boolean {
+function mayBeStaleCopy(volume: PvcVolume, { directories }: PvcFacts): boolean {
   const { name, bound, directory } = volume;
   if (directories.filter((one) => one.volume === name).length > 1) return true;
   const snapshot = lastCompleteSnapshot(volume);
@@ -195,19 +195,18 @@ function mayBeStaleCopy(volume: ClaimVolume, { directories }: ClaimFacts): boole
   return directory?.isEmpty === true || (bound !== undefined && bound.doubt !== "worker left");
 }
 
-/** Whether nothing but backups tells of the claim, and these have ended before the loss. */
+/** Whether nothing but backups tells of the PVC, and these have ended before the loss. */
 function seemsDeleted({ claim, facts, bound, owed }: ClaimCase): boolean {
   const { cluster, stated, snapshots, recovery } = facts;
   if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(claim)) return false;
   if (cluster.state === "running") return true;
-  const lastTime = (all: readonly ClaimSnapshot[] = []): number =>
-    Date.parse(all.at(-1)?.time ?? "");
+  const lastTime = (all: readonly PvcSnapshot[] = []): number => Date.parse(all.at(-1)?.time ?? "");
   const own = lastTime(snapshots.get(claim));
   if (cluster.state === "from backup" && own <= cluster.made) return true;
   return own < Math.max(...[...snapshots.values()].map(lastTime)) - DELETED_AFTER_MS;
 }
 
-function keepVolume(one: ClaimCase): ClaimFate {
+function keepVolume(one: ClaimCase): PvcFate {
   const { claim, facts, bound, owed } = one;
   if (owed?.source.kind === "undecided" && !hasEndedSince(one)) return undecided(one, "left open");
   if (facts.recovery?.unheld.includes(claim) && hasStartedEmpty(claim, facts)) {
@@ -218,8 +217,8 @@ function keepVolume(one: ClaimCase): ClaimFate {
   return owed ? undecided(one, "disk not read") : { claim, action: "unchecked" };
 }
 
-/** `end`: undefined if no volume of the claim is known. */
-function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimFate {
+/** `end`: undefined if no volume of the PVC is known. */
+function replaceLostVolume(one: ClaimCase, end: PvcVolume | undefined): PvcFate {
   const { claim, facts, volumes, bound, untied } = one;
   const doubt = doubtLoss(one, end);
   if (doubt !== undefined) return undecided(one, doubt);
@@ -233,8 +232,8 @@ function replaceLostVolume(one: ClaimCase, end: ClaimVolume | undefined): ClaimF
   return untied.length > 0 ? undecided(one, "maybe on a disk") : { claim, action: "new" };
 }
 
-/** Why the end of the line may not be lost, or may not be the claim's. */
-function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | undefined {
+/** Why the end of the line may not be lost, or may not be the PVC's. */
+function doubtLoss(one: ClaimCase, end: PvcVolume | undefined): PvcDoubt | undefined {
   const { facts, volumes, bound, untied } = one;
   if (bound?.doubt !== undefined) return bound.doubt;
   if (end?.bound !== undefined) {
@@ -244,7 +243,7 @@ function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | u
   if (facts.unreadVms.length > 0) return "disk not read";
   if (end === undefined) return undefined;
   if (end.boundToOther !== undefined) return "renamed";
-  const hasRival = ({ since }: ClaimVolume): boolean =>
+  const hasRival = ({ since }: PvcVolume): boolean =>
     since > end.since && hasBackupAfter(end, since);
   if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
@@ -252,7 +251,7 @@ function doubtLoss(one: ClaimCase, end: ClaimVolume | undefined): ClaimDoubt | u
   return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;
 }
 
-function listOtherData(one: ClaimCase, fate: ClaimFate): OtherClaimData {
+function listOtherData(one: ClaimCase, fate: PvcFate): OtherPvcData {
   const [end] = fate.action === "undecided" ? one.ends : [];
   const directories = listOtherDirectories(one, fate);
   if (end?.boundToOther !== undefined) {
@@ -262,7 +261,7 @@ function listOtherData(one: ClaimCase, fate: ClaimFate): OtherClaimData {
   return { directories, snapshots: listOtherSnapshots(one, fate), formerClaim: end?.formerClaim };
 }
 
-function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["directories"] {
+function listOtherDirectories(one: ClaimCase, fate: PvcFate): OtherPvcData["directories"] {
   const { claim, facts, volumes, bound, untied } = one;
   if (facts.cluster.state === "not read") return [];
   const isOwn = ({ volume, releasedFrom }: FoundDirectory): boolean =>
@@ -271,7 +270,7 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
   const found = facts.directories
     .filter((each) => !each.isEmpty && (isOwn(each) || mayBeOwn.includes(each)))
     .map((each) => ({ volume: each.volume, vm: each.vm, isOwn: isOwn(each) }));
-  // Other data releases the volume that the claim has.
+  // Other data releases the volume that the PVC has.
   const getsData = ["restore", "adopt", "resume"].includes(fate.action);
   if (bound !== undefined && bound.data !== "gone" && getsData) {
     found.push({ volume: bound.name, vm: bound.node ?? "", isOwn: true });
@@ -280,17 +279,17 @@ function listOtherDirectories(one: ClaimCase, fate: ClaimFate): OtherClaimData["
 }
 
 /** The last backups of each lost volume, unless the user has gone on without them. */
-function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+function listOtherSnapshots(claimCase: ClaimCase, fate: PvcFate): PvcSnapshot[] {
   const { volumes, ends, facts, owed } = claimCase;
   if (fate.action === "deleted") return [];
   const since = ends[0]?.since ?? 0;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
   const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
-  const isLeftBehind = (one: ClaimVolume): boolean =>
+  const isLeftBehind = (one: PvcVolume): boolean =>
     one.since < since &&
     !hasBackupAfter(one, since) &&
     (continuesChoice || (survives && one.bound === undefined));
-  const mayBeLost = (one: ClaimVolume): boolean =>
+  const mayBeLost = (one: PvcVolume): boolean =>
     owed ? one.bound?.data !== "present" : !hasSurvived(one);
   const snapshots = volumes
     .filter((one) => mayBeLost(one) && mayHaveData(one))
@@ -303,9 +302,9 @@ function listOtherSnapshots(claimCase: ClaimCase, fate: ClaimFate): ClaimSnapsho
 }
 
 /** A backup that names no volume can be of one that the cluster does not know. */
-function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: ClaimFate): ClaimSnapshot[] {
+function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: PvcFate): PvcSnapshot[] {
   const all = facts.snapshots.get(claim) ?? [];
-  const isUnnamed = ({ receipt }: ClaimSnapshot): boolean => receipt?.volume === undefined;
+  const isUnnamed = ({ receipt }: PvcSnapshot): boolean => receipt?.volume === undefined;
   const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot.id);
   const unnamed = all.findLast(isUnnamed);
   if (unnamed === undefined) return [];

@@ -1,13 +1,13 @@
-/** The steps of a recovery that give the claims their data. steps.ts has their order. */
+/** The steps of a recovery that give the PVCs their data. steps.ts has their order. */
 import { isDeepStrictEqual } from "node:util";
 import { hasReason } from "../../../base/errors";
 import type { ProviderError } from "../../../base/errors";
 import { adviseOnDirectories, describeDirectory } from "../../../pvcs/clients/directories";
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
-import { withLikelyClaims } from "../../../pvcs/clients/directoryOwners";
+import { withLikelyPvcs } from "../../../pvcs/clients/directoryOwners";
 import { isVolumeBound, listPersistentVolumes, pvcTitle } from "../../../clients/kube/volumes";
 import { forgetOwedData, listOwedData } from "../../../pvcs/clients/owed/records";
-import { readOwedClaim } from "../../../pvcs/clients/owed/savedPvc";
+import { readOwedPvc } from "../../../pvcs/clients/owed/savedPvc";
 import { ownCommand } from "../../../contract/commands";
 import { errorText } from "../../../contract/errors";
 import { continueOwedDataCommand, describeDataSource } from "../../../pvcs/contract/owedData";
@@ -17,14 +17,14 @@ import { owePlannedData, storeDataOfRecovery } from "../../provider/recover";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { findStrayDirectories } from "../../../pvcs/observation/directories";
 import { discardInterim } from "../../../pvcs/commands/interim";
-import { withClaimWork } from "../../../pvcs/commands/work";
-import type { ClaimWorkWithHosts } from "../../../pvcs/commands/work";
+import { withPvcWork } from "../../../pvcs/commands/work";
+import type { PvcWorkWithHosts } from "../../../pvcs/commands/work";
 import { findGiteaDirectory } from "../../../pvcs/commands/giteaPvc";
 import { withSiteHosts } from "../../../commands/stack/siteHosts";
 import { asFault, asWarning } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";
 import { CliError, EXIT } from "../../../commands/terminal/errors";
-import { describeClaimFate, describeOtherData, offerToGoOn } from "./pvcText";
+import { describePvcFate, describeOtherData, offerToGoOn } from "./pvcText";
 import { settleNamespaces } from "./cluster/pvcs";
 import { surveyVolumes } from "./cluster/volumes";
 import { CONTINUE_RECOVERY } from "./runs";
@@ -35,9 +35,9 @@ const POD_START_MS = 600_000;
 const STRAYS =
   "These directories stay on their disks without a volume. They may have an app's newest data:";
 
-/** What has become of the claims that the plan gives data. */
+/** What has become of the PVCs that the plan gives data. */
 export interface GivenData {
-  /** The claims that exist, and whose pods cannot start. */
+  /** The PVCs that exist, and whose pods cannot start. */
   waiting: string[];
   /** Lost claims that the plan could not see, and that get nothing. */
   unplanned: string[];
@@ -45,13 +45,13 @@ export interface GivenData {
   failures: Map<string, ProviderError>;
 }
 
-const withWork = <T>(site: Recovery, use: (work: ClaimWorkWithHosts) => Promise<T>): Promise<T> =>
+const withWork = <T>(site: Recovery, use: (work: PvcWorkWithHosts) => Promise<T>): Promise<T> =>
   withSiteHosts(site, (context) =>
-    withClaimWork(context, (work) => use({ ...work, podStartMs: POD_START_MS })),
+    withPvcWork(context, (work) => use({ ...work, podStartMs: POD_START_MS })),
   );
 
 /** Stores the records in a cluster that runs. Any other gets them when its API first answers. */
-export async function holdClaims(recovery: Recovery): Promise<void> {
+export async function holdPvcs(recovery: Recovery): Promise<void> {
   if (recovery.record.owed.length === 0) return;
   await withSiteHosts(recovery, async (context) => {
     const controller = (await surveySiteMembers(context, recovery.model)).find(
@@ -62,11 +62,11 @@ export async function holdClaims(recovery: Recovery): Promise<void> {
 }
 
 /** Throws after a failure that a repeat can mend. The PVCs wait meanwhile. */
-export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData> {
+export async function givePvcsTheirData(recovery: Recovery): Promise<GivenData> {
   const { terminal, model, plan } = recovery;
   if (model.cluster === undefined) return { waiting: [], unplanned: [], failures: new Map() };
   const given = await withWork(recovery, async (work) => {
-    const { planned, unplanned } = await selectLostClaims(work.call, recovery);
+    const { planned, unplanned } = await selectLostPvcs(work.call, recovery);
     await owePlannedData(work, planned);
     for (const { claim, source, filled } of planned) {
       // Its worker may be lost, with a part of the backup.
@@ -84,8 +84,8 @@ export async function giveClaimsTheirData(recovery: Recovery): Promise<GivenData
   throw new CliError(what, EXIT.failed, CONTINUE_RECOVERY);
 }
 
-/** A plan that could not read the cluster holds only for the claims that turn out to be lost. */
-export async function selectLostClaims(
+/** A plan that could not read the cluster holds only for the PVCs that turn out to be lost. */
+export async function selectLostPvcs(
   context: Context,
   { plan, record }: Recovery,
 ): Promise<{ planned: readonly PlannedData[]; unplanned: string[] }> {
@@ -107,7 +107,7 @@ export async function selectLostClaims(
 }
 
 /** Call it when all apps are ready. A PVC that is still missing has left the tree. */
-export async function forgetUnmadeClaims(recovery: Recovery): Promise<void> {
+export async function forgetUnmadePvcs(recovery: Recovery): Promise<void> {
   const { terminal, record, plan } = recovery;
   if (record.owed.length === 0) return;
   const planned = record.owed.map(({ claim }) => pvcTitle(claim));
@@ -115,14 +115,14 @@ export async function forgetUnmadeClaims(recovery: Recovery): Promise<void> {
     for (const one of await listOwedData(objects)) {
       const claim = pvcTitle(one.claim);
       if (!planned.includes(claim) || plan.facts.stated.includes(claim)) continue;
-      if ((await readOwedClaim(objects, one)) !== undefined) continue;
+      if ((await readOwedPvc(objects, one)) !== undefined) continue;
       await forgetOwedData(objects, one);
       terminal.print(`${claim} is not restored: no app has made that PVC. Its backups stay.`);
     }
   });
 }
 
-/** The claims that lack their data, each with a fault that says what the user can do. */
+/** The PVCs that lack their data, each with a fault that says what the user can do. */
 export async function findDataStillMissing(
   recovery: Recovery,
   { unplanned, failures }: GivenData,
@@ -144,7 +144,7 @@ export async function findDataStillMissing(
   }
   for (const one of claims.filter(({ action }) => action === "undecided")) {
     const remedy = [...describeOtherData(one), ...offerToGoOn(one, facts)];
-    faults.set(one.claim, [`${one.claim} ${describeClaimFate(one, facts)}.`, ...remedy]);
+    faults.set(one.claim, [`${one.claim} ${describePvcFate(one, facts)}.`, ...remedy]);
   }
   return {
     claims: [...faults.keys()],
@@ -168,7 +168,7 @@ export async function findDataLeftOnDisks(recovery: Recovery): Promise<StackFind
     const strays = selectAppDirectories(directories, recovery);
     if (strays.length === 0) return findings;
     const objects = context.pool.cluster().objects(context);
-    const advice = adviseOnDirectories(await withLikelyClaims(objects, strays));
+    const advice = adviseOnDirectories(await withLikelyPvcs(objects, strays));
     const what = [STRAYS, ...strays.map(describeDirectory)].join("\n");
     return [asWarning("data", "directories without a volume", what, ...advice), ...findings];
   });

@@ -1,4 +1,4 @@
-/** The claims and the directories in the plan of a recovery, and in its result. Pure. */
+/** The PVCs and the directories in the plan of a recovery, and in its result. Pure. */
 import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { printable } from "../../../base/printable";
 import {
@@ -11,16 +11,11 @@ import { formatSnapshotTime } from "../../../backups/clients/history";
 import { ownCommand } from "../../../contract/commands";
 import { describeDataSource } from "../../../pvcs/contract/owedData";
 import { list } from "../../../contract/plural";
-import {
-  findVolumeOfClaim,
-  hasStartedEmpty,
-  isClaimCertain,
-  listVolumesOfFate,
-} from "./pvcFacts";
-import type { ClaimDoubt, ClaimFacts, PlannedClaim, RestorePlace } from "./pvcFacts";
+import { findVolumeOfPvc, hasStartedEmpty, isPvcCertain, listVolumesOfFate } from "./pvcFacts";
+import type { PvcDoubt, PvcFacts, PlannedPvc, RestorePlace } from "./pvcFacts";
 import { chooseDataSource } from "./plannedData";
 
-const DOUBTS: Record<ClaimDoubt, string> = {
+const DOUBTS: Record<PvcDoubt, string> = {
   "two lines": "two of its volumes have different data",
   "newer volume lost": "its last volume is lost, and it has an earlier one",
   "maybe on a disk": "a directory without a volume may have its data",
@@ -39,13 +34,13 @@ const DOUBTS: Record<ClaimDoubt, string> = {
 
 const IF_STILL_USED = "if an app still has it";
 
-export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): string {
+export function describePvcFate(planned: PlannedPvc, facts: PvcFacts): string {
   switch (planned.action) {
     case "restore": {
       const time = formatSnapshotTime(planned.snapshot.time);
       const source = `the backup of ${time}${describePlace(planned)}`;
       if (facts.cluster.state === "not read") return `from ${source}, if it is lost`;
-      return isClaimCertain(planned.claim, facts)
+      return isPvcCertain(planned.claim, facts)
         ? `from ${source}`
         : `${IF_STILL_USED}, it gets ${source}`;
     }
@@ -53,7 +48,7 @@ export function describeClaimFate(planned: PlannedClaim, facts: ClaimFacts): str
     case "new":
       return describeEmptyClaim(planned, facts);
     case "adopt":
-      return isClaimCertain(planned.claim, facts)
+      return isPvcCertain(planned.claim, facts)
         ? `stays as it is, on ${planned.node}`
         : `${IF_STILL_USED}, it gets its directory on ${planned.node}`;
     case "resume":
@@ -78,25 +73,22 @@ function describePlace({ node, movedFrom }: RestorePlace): string {
   return `, on ${node}, because ${movedFrom.node} ${cause}`;
 }
 
-function describeEmptyClaim(planned: PlannedClaim, facts: ClaimFacts): string {
+function describeEmptyClaim(planned: PlannedPvc, facts: PvcFacts): string {
   const fate = mayBeOnWorker(planned, facts)
     ? "gets a new volume; a worker may have data of it"
     : "starts empty";
-  return isClaimCertain(planned.claim, facts)
+  return isPvcCertain(planned.claim, facts)
     ? `has no backup, and ${fate}`
     : `has no backup; ${IF_STILL_USED}, it ${fate}`;
 }
 
 /** Without the cluster, no directory is tied to a PVC, so each may be of this one. */
-const mayBeOnWorker = ({ other }: PlannedClaim, facts: ClaimFacts): boolean =>
+const mayBeOnWorker = ({ other }: PlannedPvc, facts: PvcFacts): boolean =>
   other.directories.length + facts.unreadVms.length > 0 ||
   (facts.cluster.state === "not read" && facts.directories.some(({ isEmpty }) => !isEmpty));
 
 /** The directories with files that no PVC gets, and that the cluster does not list as released. */
-function listStrayDirectories(
-  claims: readonly PlannedClaim[],
-  facts: ClaimFacts,
-): VolumeDirectory[] {
+function listStrayDirectories(claims: readonly PlannedPvc[], facts: PvcFacts): VolumeDirectory[] {
   // The cluster may know each of them.
   if (facts.cluster.state === "not read") return [];
   const settled = [...claims.flatMap(listVolumesOfFate), facts.giteaDirectory];
@@ -107,7 +99,7 @@ function listStrayDirectories(
 }
 
 /** The PVCs of the plan that may own a directory. A StatefulSet names its PVCs after the pod. */
-function listPossibleOwners(directory: VolumeDirectory, claims: readonly PlannedClaim[]): string[] {
+function listPossibleOwners(directory: VolumeDirectory, claims: readonly PlannedPvc[]): string[] {
   const owners = claims
     .filter(({ other }) => other.directories.some(({ volume }) => volume === directory.volume))
     .map(({ claim }) => claim);
@@ -117,7 +109,7 @@ function listPossibleOwners(directory: VolumeDirectory, claims: readonly Planned
 }
 
 /** Charts name their pods and PVCs after the release. */
-function findRelease({ pod = "" }: VolumeDirectory, facts: ClaimFacts): string | undefined {
+function findRelease({ pod = "" }: VolumeDirectory, facts: PvcFacts): string | undefined {
   const [podNamespace, podName = ""] = pod.split("/");
   return (facts.releases ?? [])
     .filter(({ namespace, name }) => namespace === podNamespace && podName.includes(name))
@@ -128,8 +120,8 @@ function findRelease({ pod = "" }: VolumeDirectory, facts: ClaimFacts): string |
 /** Whether the PVC of the directory has no row, because only a chart or an operator names it. */
 function isOfUnknownClaim(
   directory: VolumeDirectory,
-  claims: readonly PlannedClaim[],
-  facts: ClaimFacts,
+  claims: readonly PlannedPvc[],
+  facts: PvcFacts,
 ): boolean {
   const isTied = claims.some(({ other }) =>
     other.directories.some(({ volume, isOwn }) => isOwn && volume === directory.volume),
@@ -140,9 +132,9 @@ function isOfUnknownClaim(
 }
 
 /** The rows of the plan for the PVCs of which only a directory is known. */
-export function describeUnknownClaims(
-  claims: readonly PlannedClaim[],
-  facts: ClaimFacts,
+export function describeUnknownPvcs(
+  claims: readonly PlannedPvc[],
+  facts: PvcFacts,
 ): [subject: string, fate: string][] {
   return listStrayDirectories(claims, facts)
     .filter((directory) => isOfUnknownClaim(directory, claims, facts))
@@ -159,7 +151,7 @@ export function describeUnknownClaims(
 }
 
 /** One line for the backups that the PVC does not get. */
-function offerBackups({ claim, action, other }: PlannedClaim): string[] {
+function offerBackups({ claim, action, other }: PlannedPvc): string[] {
   if (action === "deleted") {
     return [`${claim}, if an app still has it: ${ownCommand(`pvc restore ${claim}`)}`];
   }
@@ -172,14 +164,14 @@ function offerBackups({ claim, action, other }: PlannedClaim): string[] {
   return [`${claim} has ${backups}: ${ownCommand(`pvc list ${claim}`)}`];
 }
 
-function offerFormerBackups({ claim, other: { formerClaim } }: PlannedClaim): string[] {
+function offerFormerBackups({ claim, other: { formerClaim } }: PlannedPvc): string[] {
   if (formerClaim === undefined) return [];
   const command = ownCommand(`pvc restore ${claim} --from ${formerClaim}`);
   return [`${claim} has backups under its former name: ${command}`];
 }
 
 /** One line for each volume or directory that the PVC does not get, except the `listed` ones. */
-const offerVolumes = ({ claim, other }: PlannedClaim, listed: readonly string[]): string[] =>
+const offerVolumes = ({ claim, other }: PlannedPvc, listed: readonly string[]): string[] =>
   other.directories
     .filter(({ volume }) => !listed.includes(volume))
     .map(({ volume, vm, isOwn }) => {
@@ -189,7 +181,7 @@ const offerVolumes = ({ claim, other }: PlannedClaim, listed: readonly string[])
 
 /** Names the data that the PVC does not get, each with its command. */
 export const describeOtherData = (
-  planned: PlannedClaim,
+  planned: PlannedPvc,
   listed: readonly string[] = [],
 ): string[] => [
   ...offerVolumes(planned, listed),
@@ -199,8 +191,8 @@ export const describeOtherData = (
 
 function describeStrayDirectory(
   directory: VolumeDirectory,
-  claims: readonly PlannedClaim[],
-  facts: ClaimFacts,
+  claims: readonly PlannedPvc[],
+  facts: PvcFacts,
 ): string[] {
   const advice = [
     adviseToSeeFiles(directory),
@@ -218,17 +210,17 @@ const underHeading = (heading: string, lines: readonly string[]): string[] =>
   lines.length === 0 ? [] : [heading, ...indent(lines)];
 
 /** The way on for an undecided PVC, if the user wants none of the data that is offered. */
-export function offerToGoOn(planned: PlannedClaim, facts: ClaimFacts): string[] {
+export function offerToGoOn(planned: PlannedPvc, facts: PvcFacts): string[] {
   const { claim } = planned;
   if (chooseDataSource(planned, facts)?.kind !== "undecided") return [];
-  const { data = "gone" } = findVolumeOfClaim(claim, facts) ?? {};
+  const { data = "gone" } = findVolumeOfPvc(claim, facts) ?? {};
   const aim = data === "gone" ? "let it start empty" : "go on with its present volume";
   const command = ownCommand(`pvc accept ${claim}`);
   return [`The pods of ${claim} wait until you choose. To ${aim}: ${command}`];
 }
 
 /** The lines below the table of the plan. */
-export function describeUnusedData(claims: readonly PlannedClaim[], facts: ClaimFacts): string[] {
+export function describeUnusedData(claims: readonly PlannedPvc[], facts: PvcFacts): string[] {
   const strays = listStrayDirectories(claims, facts);
   const listed = strays.map(({ volume }) => volume);
   const lines = [

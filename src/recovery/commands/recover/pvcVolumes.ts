@@ -1,23 +1,23 @@
 /**
- * Puts together the volumes that a claim has had, from the cluster, the receipts of its backups,
+ * Puts together the volumes that a PVC has had, from the cluster, the receipts of its backups,
  * the disks and the record of what it is owed. Pure.
  */
-import { isSnapshotAfter, snapshotClaimSince } from "../../../backups/clients/history";
+import { isSnapshotAfter, snapshotPvcSince } from "../../../backups/clients/history";
 import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
-import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import { getOrCreate } from "../../../contract/collections";
-import type { ClaimFacts, FoundDirectory } from "./pvcFacts";
+import type { PvcFacts, FoundDirectory } from "./pvcFacts";
 import type { SurveyedVolume } from "./cluster/volumes";
 
-export interface ClaimVolume {
+export interface PvcVolume {
   /** Undefined for the backups that name no volume, and are older than all others. */
   name: string | undefined;
-  /** When it last became the claim's volume. */
+  /** When it last became the PVC's volume. */
   since: number;
   /** A restore or the user has chosen it, so it continues the line of the earlier volumes. */
   isChosen: boolean;
   /** The oldest first. */
-  snapshots: ClaimSnapshot[];
+  snapshots: PvcSnapshot[];
   /** Present for the one that the cluster knows as bound. */
   bound?: SurveyedVolume | undefined;
   /** Present for another one if a disk has it. */
@@ -28,22 +28,22 @@ export interface ClaimVolume {
   formerClaim?: string | undefined;
 }
 
-/** In the order in which the claim has got them. */
-export function listClaimVolumes(claim: string, facts: ClaimFacts): ClaimVolume[] {
-  const volumes = new Map<string | undefined, ClaimVolume>();
-  const note = (name: string | undefined, since: number, isChosen: boolean): ClaimVolume => {
+/** In the order in which the PVC has got them. */
+export function listPvcVolumes(claim: string, facts: PvcFacts): PvcVolume[] {
+  const volumes = new Map<string | undefined, PvcVolume>();
+  const note = (name: string | undefined, since: number, isChosen: boolean): PvcVolume => {
     const volume = getOrCreate(volumes, name, () => ({ name, since, isChosen, snapshots: [] }));
     volume.since = Math.max(volume.since, since);
     volume.isChosen ||= isChosen;
     return volume;
   };
-  const inOrder = (): ClaimVolume[] => [...volumes.values()].sort((a, b) => a.since - b.since);
+  const inOrder = (): PvcVolume[] => [...volumes.values()].sort((a, b) => a.since - b.since);
 
   const snapshots = facts.snapshots.get(claim) ?? [];
   for (const one of snapshots) {
     const { volume, accepted = false } = one.receipt ?? {};
     if (volume === undefined) continue;
-    note(volume, snapshotClaimSince(one) || Date.parse(one.time), accepted).snapshots.push(one);
+    note(volume, snapshotPvcSince(one) || Date.parse(one.time), accepted).snapshots.push(one);
   }
   const source = facts.owed.find((one) => one.claim === claim)?.source;
   if (source?.kind === "directory") note(source.volume, 0, false);
@@ -65,18 +65,18 @@ export function listClaimVolumes(claim: string, facts: ClaimFacts): ClaimVolume[
   return inOrder().map((volume) => ({ ...volume, ...locateVolume(volume, claim, facts) }));
 }
 
-/** A volume that `reattach` has moved belongs to the claim that has got it last. */
+/** A volume that `reattach` has moved belongs to the PVC that has got it last. */
 function locateVolume(
-  { name, since }: ClaimVolume,
+  { name, since }: PvcVolume,
   claim: string,
-  { snapshots, volumes, directories }: ClaimFacts,
-): Pick<ClaimVolume, "directory" | "boundToOther" | "formerClaim"> {
+  { snapshots, volumes, directories }: PvcFacts,
+): Pick<PvcVolume, "directory" | "boundToOther" | "formerClaim"> {
   if (name === undefined) return {};
   const owners = [...snapshots]
     .filter(([other]) => other !== claim)
     .flatMap(([other, all]) => {
       const last = all.findLast(({ receipt }) => receipt?.volume === name);
-      return last ? { claim: other, since: snapshotClaimSince(last) } : [];
+      return last ? { claim: other, since: snapshotPvcSince(last) } : [];
     })
     .sort((a, b) => b.since - a.since);
   const bound = volumes.find((one) => one.name === name && one.claim !== claim);
@@ -97,28 +97,28 @@ export const isOnlyAttempted = ({
   directory,
   boundToOther,
   snapshots,
-}: ClaimVolume): boolean =>
+}: PvcVolume): boolean =>
   (bound ?? directory ?? boundToOther) === undefined &&
   snapshots.length > 0 &&
   snapshots.every((one) => isSnapshotIncomplete(one) && one.receipt?.fault === undefined);
 
-/** Whether an earlier volume got a backup while the claim had this one. */
-export const hasSecondWriter = (volume: ClaimVolume, all: readonly ClaimVolume[]): boolean =>
+/** Whether an earlier volume got a backup while the PVC had this one. */
+export const hasSecondWriter = (volume: PvcVolume, all: readonly PvcVolume[]): boolean =>
   all.some((one) => one.since < volume.since && hasBackupAfter(one, volume.since));
 
-export const hasBackupAfter = ({ snapshots }: ClaimVolume, moment: number): boolean =>
+export const hasBackupAfter = ({ snapshots }: PvcVolume, moment: number): boolean =>
   snapshots.some((one) => isSnapshotAfter(one, moment));
 
-export const hasSurvived = ({ bound }: ClaimVolume): boolean =>
+export const hasSurvived = ({ bound }: PvcVolume): boolean =>
   bound !== undefined && bound.data !== "gone";
 
-export const mayHaveData = (volume: ClaimVolume): boolean =>
+export const mayHaveData = (volume: PvcVolume): boolean =>
   hasSurvived(volume) ||
   volume.directory?.isEmpty === false ||
   volume.snapshots.some(({ content }) => content?.files !== 0);
 
 /** Without a receipt, only its size tells the backup of an empty successor. */
-export function lastCompleteSnapshot({ snapshots }: ClaimVolume): ClaimSnapshot | undefined {
+export function lastCompleteSnapshot({ snapshots }: PvcVolume): PvcSnapshot | undefined {
   const complete = snapshots.filter((one) => !isSnapshotIncomplete(one));
   const likely = complete.findLast((one) => one.receipt?.volume ?? one.content?.files !== 0);
   return likely ?? complete.at(-1);

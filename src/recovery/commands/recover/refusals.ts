@@ -3,7 +3,7 @@ import { ownCommand } from "../../../contract/commands";
 import { stopsApi } from "../../../contract/stoppedCluster";
 import type { SiteModel } from "../../../site/model";
 import { CliError, EXIT, refuseRecovery } from "../../../commands/terminal/errors";
-import type { ClaimFacts, PlannedClaim } from "./pvcFacts";
+import type { PvcFacts, PlannedPvc } from "./pvcFacts";
 import { listVmsWithLostImages } from "./losses";
 import type { SiteLosses, SiteSurvey } from "./losses";
 import { unreadHostRemedy } from "./site";
@@ -65,8 +65,8 @@ export function refuseUnfitKeys(
 /** A backup must not take the place of a directory that a stopped worker may have. */
 export function refuseUnreadWorkers(
   survey: SiteSurvey,
-  { unreadVms, snapshots }: ClaimFacts,
-  claims: readonly PlannedClaim[],
+  { unreadVms, snapshots }: PvcFacts,
+  claims: readonly PlannedPvc[],
 ): void {
   // One with a lost image cannot start before the recovery. Its PVCs are judged afterwards.
   const damaged = listVmsWithLostImages(survey).map(({ name }) => name);

@@ -5,19 +5,19 @@
  * annotation in the tree says that store/db needs the backups of shop/db. And shop/db must not get
  * them too, or its data would count twice against the room.
  */
-import type { ClaimSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import { pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
 import { findPresentName, listStatedRenames } from "../../../pvcs/gitops/renames/stated";
 import type { TreeObject } from "../../../gitops/tree/objects";
 
-type Backups = ReadonlyMap<string, ClaimSnapshot[]>;
+type Backups = ReadonlyMap<string, PvcSnapshot[]>;
 
 /** `stated`: the PVCs of the tree. `known`: those that the cluster has, or will have. */
-export async function followRenamedClaims(
+export async function followRenamedPvcs(
   backups: Backups,
   objects: readonly TreeObject[],
   { stated, known }: { stated: readonly string[]; known: readonly string[] },
-): Promise<Map<string, ClaimSnapshot[]>> {
+): Promise<Map<string, PvcSnapshot[]>> {
   const words = await listStatedRenames(objects);
   const result = new Map(backups);
   for (const [claim, snapshots] of backups) {

@@ -24,9 +24,9 @@ import type { StackFinding } from "../../../commands/status/findings/finding";
 import {
   findDataLeftOnDisks,
   findDataStillMissing,
-  forgetUnmadeClaims,
-  giveClaimsTheirData,
-  holdClaims,
+  forgetUnmadePvcs,
+  givePvcsTheirData,
+  holdPvcs,
 } from "./pvcSteps";
 import {
   clearLostMembers,
@@ -65,12 +65,12 @@ export async function carryOutRecovery(
     await replaceCluster(recovery);
   }
   await clearLostMembers(recovery);
-  await holdClaims(recovery);
+  await holdPvcs(recovery);
   await deployWithoutData(recovery);
   await markReplacedVms(recovery);
-  const given = await giveClaimsTheirData(recovery);
+  const given = await givePvcsTheirData(recovery);
   const areAppsReady = given.waiting.length === 0 && (await awaitAllApps(recovery));
-  if (areAppsReady) await forgetUnmadeClaims(recovery);
+  if (areAppsReady) await forgetUnmadePvcs(recovery);
   const missing = await findDataStillMissing(recovery, given);
   const onDisks = await findDataLeftOnDisks(recovery);
   const withoutBackup = await backUpAgain(recovery, missing.claims);

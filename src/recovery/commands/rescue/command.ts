@@ -10,7 +10,11 @@ import { withStackCluster } from "../../../commands/stack/cluster";
 import { CliError, EXIT, errorText, failUsage } from "../../../commands/terminal/errors";
 import type { StackFlags } from "../../../commands/terminal/target";
 import type { Terminal } from "../../../commands/terminal/terminal";
-import { requireNewOutput, unpackArchiveInto, writeWholeOutput } from "../../../backups/commands/pvcs/output";
+import {
+  requireNewOutput,
+  unpackArchiveInto,
+  writeWholeOutput,
+} from "../../../backups/commands/pvcs/output";
 import { chooseRescueCandidate, listRescueCandidates } from "./choice";
 import type { VolumeOwners } from "./choice";
 import { listOldDirectories, listOldImages, sendOldDirectory } from "./disks";

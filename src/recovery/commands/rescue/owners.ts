@@ -5,7 +5,7 @@ import { podsApiPath } from "../../../clients/kube/podPaths";
 import {
   isVolumeBound,
   listPersistentVolumes,
-  mountedClaims,
+  mountedPvcs,
   pvcTitle,
 } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
@@ -13,8 +13,8 @@ import { getOrCreate } from "../../../contract/collections";
 import { readRecoveryRecord } from "../../observation/record";
 import type { Context } from "../../../provider/lifecycle/resource";
 import { listBucketBackups } from "../../../backups/commands/pvcs/bucket";
-import { withClaimWork } from "../../../pvcs/commands/work";
-import type { ClaimWork } from "../../../pvcs/commands/work";
+import { withPvcWork } from "../../../pvcs/commands/work";
+import type { PvcWork } from "../../../pvcs/commands/work";
 import type { VolumeOwners } from "./choice";
 
 export async function readVolumeOwners(context: Context, pvc: PvcName): Promise<VolumeOwners> {
@@ -22,10 +22,10 @@ export async function readVolumeOwners(context: Context, pvc: PvcName): Promise<
   if ((await readRecoveryRecord(context)) !== undefined) {
     throw new ProviderError("checks", "a recovery has not ended");
   }
-  return withClaimWork(context, (work) => askClusterAndBucket(work, pvc));
+  return withPvcWork(context, (work) => askClusterAndBucket(work, pvc));
 }
 
-async function askClusterAndBucket(work: ClaimWork, pvc: PvcName): Promise<VolumeOwners> {
+async function askClusterAndBucket(work: PvcWork, pvc: PvcName): Promise<VolumeOwners> {
   const [volumes, pods, bucket] = await Promise.all([
     listPersistentVolumes(work.objects),
     work.objects.list(podsApiPath(pvc.namespace)),
@@ -48,7 +48,7 @@ async function askClusterAndBucket(work: ClaimWork, pvc: PvcName): Promise<Volum
     pvcs,
     bound: volumes.filter(isVolumeBound).map(({ metadata }) => metadata.name),
     pods: pods
-      .filter((pod) => mountedClaims(pod).join() === pvc.name)
+      .filter((pod) => mountedPvcs(pod).join() === pvc.name)
       .map(({ metadata }) => `${pvc.namespace}/${metadata.name}`),
   };
 }

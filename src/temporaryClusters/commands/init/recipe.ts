@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { addTargetToCommands } from "../../../base/advice";
 import { shellWord } from "../../../base/shell";
 import { ownProjectCommand } from "../../../contract/commands";
-import { copyStackName } from "../../contract/stackNames";
+import { temporaryStackName } from "../../contract/stackNames";
 import type { SiteModel } from "../../../site/model";
 import { numbersUpTo } from "../../../site/vm/count";
 import { imageCacheProposal } from "./imageCache";
@@ -18,11 +18,11 @@ export const RECIPE_KEY_COMMENTS = {
     " adds addressStep. For more VMs or clusters, make sure that their addresses are free.",
 };
 
-export const isCopyWorkflow = (path: string): boolean => /\/(copy|sweep)\.yml$/.test(path);
+export const isTemporaryWorkflow = (path: string): boolean => /\/(copy|sweep)\.yml$/.test(path);
 
 export const temporaryRecipe = (count: number): SiteRecipe => ({
   stackCount: count,
-  furtherStacks: (of) => numbersUpTo(count).map((number) => copyStackName({ of, number })),
+  furtherStacks: (of) => numbersUpTo(count).map((number) => temporaryStackName({ of, number })),
   spreadWith: (addressStep) => ({ count, addressStep }),
   widerSteps: (vms, services) => widerSteps(count, vms, services),
   siteKeys: (spread) => ({ copies: { ...spread, lifetime: "8h" } }),
@@ -37,7 +37,7 @@ export const temporaryRecipe = (count: number): SiteRecipe => ({
     ...onHosts.map((name) => name.replace(/-\d+$/, "")),
   ],
   borrowsApps: true,
-  hasWorkflow: isCopyWorkflow,
+  hasWorkflow: isTemporaryWorkflow,
   family: "temporary",
   texts: {
     inEachStack: count > 1 ? `, in each of ${count} temporary clusters` : "",

@@ -1,6 +1,6 @@
 /** Checks `init --copies` against the other flags, and against the sites that exist. */
-import { parseCopyStackName } from "../../contract/stackNames";
-import { MAX_COPIES } from "../../site/schema";
+import { parseTemporaryStackName } from "../../contract/stackNames";
+import { MAX_TEMPORARY_CLUSTERS } from "../../site/schema";
 import type { SiteModel } from "../../../site/model";
 import { failUsage } from "../../../commands/terminal/errors";
 import type { OtherSiteFile } from "../../../commands/setup/init/otherSites";
@@ -20,13 +20,13 @@ export function checkRecipeFlags(flags: RecipeFlags): void {
   if (flags.copies !== undefined && flags.fromInventory !== undefined) {
     failUsage("a temporary cluster cannot import VMs", "Omit --copies or --from-inventory.");
   }
-  if ((flags.copies ?? 0) > MAX_COPIES) {
-    failUsage(`a site has at most ${MAX_COPIES} temporary clusters`, "Lower --copies.");
+  if ((flags.copies ?? 0) > MAX_TEMPORARY_CLUSTERS) {
+    failUsage(`a site has at most ${MAX_TEMPORARY_CLUSTERS} temporary clusters`, "Lower --copies.");
   }
 }
 
 /** `copies.count` of the site in `siteFile`, or of a new one. */
-export function requestedCopyCount(
+export function requestedClusterCount(
   flags: RecipeFlags,
   siteFile: string,
   site: SiteModel | undefined,
@@ -54,8 +54,8 @@ export function requireOwnStacks(
   const hasCopies = flags.copies !== undefined;
   const rival = others.find(({ stack, model }) =>
     model?.copy === undefined
-      ? hasCopies && parseCopyStackName(stack)?.of === own
-      : model.copy.of === parseCopyStackName(own)?.of,
+      ? hasCopies && parseTemporaryStackName(stack)?.of === own
+      : model.copy.of === parseTemporaryStackName(own)?.of,
   );
   if (rival === undefined) return;
   failUsage(`${own} and ${rival.path} could have stacks of one name`, "Use another name: -s STACK");

@@ -2,7 +2,7 @@
 import type { InstalledBackups } from "../../../../src/backups/clients/installation";
 import { receiptPath, toSnapshotTags } from "../../../../src/backups/clients/receipts";
 import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
-import { listPersistentVolumes, listVolumeClaims } from "../../../../src/clients/kube/volumes";
+import { listPersistentVolumes, listPvcs } from "../../../../src/clients/kube/volumes";
 import { VOLUMES, clusterWith } from "../../clients/apps/objects";
 
 export const CLAIMS = "/api/v1/persistentvolumeclaims";
@@ -97,5 +97,5 @@ export function boundClaim(volume: string, creationTimestamp: string, annotation
 
 export async function parseClaimsAndVolumes(lists: Record<string, object[]>) {
   const { objects } = clusterWith(lists);
-  return { claims: await listVolumeClaims(objects), volumes: await listPersistentVolumes(objects) };
+  return { claims: await listPvcs(objects), volumes: await listPersistentVolumes(objects) };
 }

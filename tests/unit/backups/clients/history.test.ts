@@ -1,24 +1,24 @@
 /** Which backup a restore takes. */
 import {
-  chooseClaimSnapshot,
-  divideClaimHistory,
+  choosePvcSnapshot,
+  dividePvcHistory,
   findUnrestoredSnapshot,
 } from "../../../../src/backups/clients/history";
-import type { ClaimSnapshot } from "../../../../src/backups/clients/receipts";
+import type { PvcSnapshot } from "../../../../src/backups/clients/receipts";
 import { listPersistentVolumes } from "../../../../src/clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../src/backups/contract/pvcBackups";
+import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../src/backups/contract/pvcBackups";
 import { listClaimSnapshots } from "../../../claimSnapshots";
 import { VOLUMES, clusterWith } from "../../clients/apps/objects";
 
 const day = (number: number): string => `2027-01-0${number}T00:00:00Z`;
 /** A snapshot without a receipt. */
-const bare = (number: number): ClaimSnapshot => ({
+const bare = (number: number): PvcSnapshot => ({
   id: `day ${number}`,
   time: day(number),
   storedAs: { namespace: "shop", name: "data" },
 });
 const NOW = "5f0c1a2b-3c4d-4e5f-8a6b-7c8d9e0f1a2b";
-const on = (number: number, volume = NOW, more = {}): ClaimSnapshot => ({
+const on = (number: number, volume = NOW, more = {}): PvcSnapshot => ({
   ...bare(number),
   receipt: { claim: "data", result: "complete", volume: `pvc-${volume}`, since: day(2), ...more },
 });
@@ -27,9 +27,9 @@ const made = (number: number, annotations = {}): object => ({
   creationTimestamp: day(number),
   annotations,
 });
-const RESTORED = made(4, { [RESTORED_SNAPSHOT]: "day 2", [CLAIM_DATA_SINCE]: day(6) });
+const RESTORED = made(4, { [RESTORED_SNAPSHOT]: "day 2", [PVC_DATA_SINCE]: day(6) });
 
-test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
+test.each<[string, PvcSnapshot[], object | undefined, boolean, string]>([
   ["a lost volume", [on(3), on(2)], made(1), true, "day 3"],
   ["a new volume with backups", [on(1, "a"), on(2, "a"), on(4), on(5)], made(3), false, "day 2"],
   ["a claim without a volume", [on(1, "a"), on(2, "a")], undefined, false, "day 2"],
@@ -79,7 +79,7 @@ test.each<[string, ClaimSnapshot[], object | undefined, boolean, string]>([
 ])("%s", async (_, snapshots, metadata, isGone, expected) => {
   const { objects } = clusterWith({ [VOLUMES]: metadata ? [{ metadata, spec: {} }] : [] });
   const [volume] = await listPersistentVolumes(objects);
-  const choice = chooseClaimSnapshot(divideClaimHistory(snapshots, volume), isGone);
+  const choice = choosePvcSnapshot(dividePvcHistory(snapshots, volume), isGone);
   expect("doubt" in choice ? choice.doubt : choice.snapshot.id).toContain(expected);
 });
 

@@ -1,15 +1,15 @@
 /** The faults that the judge finds in a bucket, and the commands that their findings print. */
 import type { InstalledBackups } from "../../../../src/backups/clients/installation";
 import {
-  judgeClaimBackups,
+  judgePvcBackups,
   judgeClusterBackup,
   judgedFault,
 } from "../../../../src/backups/clients/judge";
 import { BACKUP_FAULTS } from "../../../../src/backups/clients/receipts";
 import {
-  CLAIM_ACCEPTED,
-  CLAIM_DATA_SINCE,
-  RESTORING_CLAIM,
+  PVC_ACCEPTED,
+  PVC_DATA_SINCE,
+  RESTORING_PVC,
 } from "../../../../src/backups/contract/pvcBackups";
 import { withoutCommandMarks } from "../../../../src/contract/commands";
 import {
@@ -73,7 +73,7 @@ async function judge(given: Case, form: Attempt["form"] = "moment") {
   );
   snapshots.forEach((one, index) => (one.id = String(index).padStart(64, "f")));
   const settings = { ...SETTINGS, ...given.settings };
-  const { faults = [], claims } = judgeClaimBackups({ ...objects, settings, snapshots }, NOW);
+  const { faults = [], claims } = judgePvcBackups({ ...objects, settings, snapshots }, NOW);
   const findings = explainCheckFaults(faults);
   const text = withoutCommandMarks(findings.map((one) => `${one.what}\n${one.remedy}`).join("\n"));
   await parseCommandsIn(text);
@@ -87,8 +87,8 @@ async function parseCommandsIn(text: string): Promise<void> {
 }
 
 const accepted = (hours: number, again = hours) => ({
-  [CLAIM_DATA_SINCE]: ago(hours),
-  [CLAIM_ACCEPTED]: ago(again),
+  [PVC_DATA_SINCE]: ago(hours),
+  [PVC_ACCEPTED]: ago(again),
 });
 const wish = (value: string): Case => ({ annotations: { "k8up.io/backup": value } });
 const REPLACED: Case = { age: 5, backups: [{ age: 6, ...OLD }, { age: 1 }] };
@@ -115,7 +115,7 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
     ["another value of the annotation", wish("no"), ["overdue"]],
     ["an excluded namespace", { settings: { excludedNamespaces: ["shop"] } }, []],
     ["a deletion", { ...REPLACED, metadata: { deletionTimestamp: ago(0) } }, []],
-    ["the task of an interim PVC", { annotations: { [RESTORING_CLAIM]: "shop/db" } }, []],
+    ["the task of an interim PVC", { annotations: { [RESTORING_PVC]: "shop/db" } }, []],
     ["a block device", { age: 1, spec: { volumeMode: "Block" } }, ["block"]],
     ["an excluded block device", { ...wish("false"), spec: { volumeMode: "Block" } }, []],
     ["neither backups nor a volume", { spec: { volumeName: "" } }, []],
@@ -238,13 +238,10 @@ test.each([
 
 test("a removed PVC is no fault, and an unread bucket has no verdict", async () => {
   const snapshots = snapshotsOf({ time: ago(99), ...OLD });
-  const removed = judgeClaimBackups(
-    { settings: SETTINGS, claims: [], volumes: [], snapshots },
-    NOW,
-  );
+  const removed = judgePvcBackups({ settings: SETTINGS, claims: [], volumes: [], snapshots }, NOW);
   expect(removed.faults).toEqual([]);
   const objects = await parseClaimsAndVolumes(boundClaim(PRESENT, ago(99)));
-  expect(judgeClaimBackups({ ...objects, settings: SETTINGS, snapshots: undefined }, NOW)).toEqual({
+  expect(judgePvcBackups({ ...objects, settings: SETTINGS, snapshots: undefined }, NOW)).toEqual({
     claims: { "shop/data": { state: "scheduled" } },
   });
 });

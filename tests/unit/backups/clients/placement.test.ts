@@ -1,5 +1,5 @@
 /** Which worker reads a volume. */
-import { placeClaims } from "../../../../src/backups/clients/placement";
+import { placePvcs } from "../../../../src/backups/clients/placement";
 import { PODS, VOLUMES, clusterWith, onNodes } from "../../clients/apps/objects";
 import { CLAIMS, SETTINGS } from "./bucket";
 
@@ -26,7 +26,7 @@ test.each([
     [PODS]: nodeName ? [{ metadata, spec: { nodeName, volumes } }] : [],
     "/api/v1/nodes": [node("kw1", "Unknown"), node("kw2", "True"), node("kw3", "True")],
   });
-  expect(await placeClaims(objects, SETTINGS)).toMatchObject([{ node: expected }]);
+  expect(await placePvcs(objects, SETTINGS)).toMatchObject([{ node: expected }]);
 });
 
 const NODES = { "/api/v1/nodes": [node("kw1", "True"), node("kw2", "True")] };
@@ -38,7 +38,7 @@ const CLAIM = {
 test("a hostPath that no pod has is not guessed to be on the first worker", async () => {
   const volume = { metadata: { name: "pv" }, spec: { hostPath: { path: "/srv" } } };
   const { objects } = clusterWith({ ...NODES, [CLAIMS]: [CLAIM], [VOLUMES]: [volume] });
-  expect(await placeClaims(objects, SETTINGS)).toMatchObject([{ node: undefined }]);
+  expect(await placePvcs(objects, SETTINGS)).toMatchObject([{ node: undefined }]);
 });
 
 test("a shared volume is read on the worker of its writer", async () => {
@@ -56,5 +56,5 @@ test("a shared volume is read on the worker of its writer", async () => {
     [VOLUMES]: [{ metadata: { name: "pv" }, spec: {} }],
     [PODS]: [podOn("kw1", true), podOn("kw2", false)],
   });
-  expect(await placeClaims(objects, SETTINGS)).toMatchObject([{ node: "kw2" }]);
+  expect(await placePvcs(objects, SETTINGS)).toMatchObject([{ node: "kw2" }]);
 });

@@ -1,6 +1,6 @@
 /** Which snapshot of an attempt is its backup. tests/kube/releasedBuckets.test.ts has real ones. */
 import {
-  groupByClaim,
+  groupByPvc,
   listBackupAttempts,
   toSnapshotTags,
 } from "../../../../src/backups/clients/receipts";
@@ -74,7 +74,7 @@ test("the groups have the names of PVCs, and no other snapshot", () => {
     "/data/db.2",
     "/shop-db.sql",
   ];
-  const groups = groupByClaim(paths.map((path) => stored(path, 0, path)));
+  const groups = groupByPvc(paths.map((path) => stored(path, 0, path)));
   expect([...groups].map(([name, { length }]) => `${name} ${length}`)).toEqual([
     "shop/db 3",
     "shop/db.2 1",

@@ -1,16 +1,16 @@
 /** What a pruning removes. */
 import fc from "fast-check";
 import { DAY_MS } from "../../../../src/base/wait";
-import { chooseClaimSnapshot, divideClaimHistory } from "../../../../src/backups/clients/history";
-import { judgeClaimBackups } from "../../../../src/backups/clients/judge";
+import { choosePvcSnapshot, dividePvcHistory } from "../../../../src/backups/clients/history";
+import { judgePvcBackups } from "../../../../src/backups/clients/judge";
 import { listBackupAttempts } from "../../../../src/backups/clients/receipts";
 import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
 import {
-  chooseClaimSnapshotsToForget,
+  choosePvcSnapshotsToForget,
   chooseClusterSnapshotsToForget,
 } from "../../../../src/backups/clients/retention";
 import { retentionSchema } from "../../../../src/backups/contract/backups";
-import { CLAIM_ACCEPTED, CLAIM_DATA_SINCE } from "../../../../src/backups/contract/pvcBackups";
+import { PVC_ACCEPTED, PVC_DATA_SINCE } from "../../../../src/backups/contract/pvcBackups";
 import { listClaimSnapshots } from "../../../claimSnapshots";
 import { SOAK } from "../../../selection";
 import { SETTINGS, boundClaim, parseClaimsAndVolumes, snapshotsOf, volumeName } from "./bucket";
@@ -31,7 +31,7 @@ const days = (count: number): number[] => Array.from({ length: count }, (_, day)
 
 function prune(all: StoredSnapshot[], keep: object, day: number, volume = PRESENT) {
   const retention = retentionSchema.parse(keep);
-  const ids = new Set(chooseClaimSnapshotsToForget(all, new Set([volume]), retention, at(day)));
+  const ids = new Set(choosePvcSnapshotsToForget(all, new Set([volume]), retention, at(day)));
   return all.filter(({ id }) => !ids.has(id));
 }
 
@@ -151,7 +151,7 @@ function play({ events, judging }: History) {
     }
   }
   const { since, chosen } = volumes.get(judging) ?? { since: timeOf(day + 0.01) };
-  const annotations = chosen ? { [CLAIM_ACCEPTED]: chosen, [CLAIM_DATA_SINCE]: chosen } : {};
+  const annotations = chosen ? { [PVC_ACCEPTED]: chosen, [PVC_DATA_SINCE]: chosen } : {};
   return { snapshots, day: day + 0.02, lists: boundClaim(volumeName(judging), since, annotations) };
 }
 
@@ -161,10 +161,10 @@ test("a pruning changes no verdict, and leaves whole attempts", async () => {
     const left = prune(snapshots, history.keep, day, volumeName(history.judging));
     const objects = await parseClaimsAndVolumes(lists);
     const verdicts = (listed: StoredSnapshot[]) => {
-      const divided = divideClaimHistory(listClaimSnapshots(listed, "data"), objects.volumes[0]);
-      const choice = chooseClaimSnapshot(divided, true);
+      const divided = dividePvcHistory(listClaimSnapshots(listed, "data"), objects.volumes[0]);
+      const choice = choosePvcSnapshot(divided, true);
       const facts = { ...objects, settings: SETTINGS, snapshots: listed };
-      return [judgeClaimBackups(facts, at(day)), "snapshot" in choice && choice.snapshot.id];
+      return [judgePvcBackups(facts, at(day)), "snapshot" in choice && choice.snapshot.id];
     };
     expect(verdicts(left)).toEqual(verdicts(snapshots));
 

@@ -1,8 +1,8 @@
 /** The runs of a namespace, and the backups of renamed PVCs. */
-import { judgeClaimBackups } from "../../../../src/backups/clients/judge";
+import { judgePvcBackups } from "../../../../src/backups/clients/judge";
 import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
-import { listBackedUpClaims } from "../../../../src/backups/clients/renames";
-import { chooseClaimSnapshotsToForget } from "../../../../src/backups/clients/retention";
+import { listBackedUpPvcs } from "../../../../src/backups/clients/renames";
+import { choosePvcSnapshotsToForget } from "../../../../src/backups/clients/retention";
 import {
   chooseBackupRun,
   describeBackupRuns,
@@ -37,7 +37,7 @@ const both = (day: number, clock = "02:01", ofFiles: Partial<Attempt> = {}): Sto
 ];
 
 const listRuns = (all: StoredSnapshot[], namespace = "shop") =>
-  listBackupRuns(listBackedUpClaims(all), namespace);
+  listBackupRuns(listBackedUpPvcs(all), namespace);
 
 /** `complete: db 02:01, files 02:01` */
 const summarize = (all: StoredSnapshot[], namespace?: string): string[] =>
@@ -48,7 +48,7 @@ const summarize = (all: StoredSnapshot[], namespace?: string): string[] =>
 
 function prune(all: StoredSnapshot[], keep: object): StoredSnapshot[] {
   const retention = retentionSchema.parse(keep);
-  const ids = chooseClaimSnapshotsToForget(all, new Set(), retention, Date.parse(at(9)));
+  const ids = choosePvcSnapshotsToForget(all, new Set(), retention, Date.parse(at(9)));
   return all.filter(({ id }) => !ids.includes(id));
 }
 
@@ -182,7 +182,7 @@ describe("after a rename", () => {
     const objects = await parseClaimsAndVolumes({ ...lists, [VOLUMES]: volumes });
     const snapshots = bare("old/data", at(1), { volume: volumeName(1) });
     const facts = { ...objects, settings: SETTINGS, snapshots };
-    expect(judgeClaimBackups(facts, Date.parse(at(2)))).toMatchObject({
+    expect(judgePvcBackups(facts, Date.parse(at(2)))).toMatchObject({
       claims: { "shop/data": { newest: at(1) } },
       faults: [],
     });

@@ -1,8 +1,8 @@
 /** The finding about a deleted PVC hides the secret variables of Flux. */
-import { findTerminatingClaims } from "../../../../src/clients/apps/terminating";
+import { findTerminatingPvcs } from "../../../../src/clients/apps/terminating";
 import { KUSTOMIZATIONS_PATH } from "../../../../src/clients/flux/fluxObjects";
 import { NOTHING_OBSERVED } from "../../../../src/commands/status/findings/observedStack";
-import { findDeletedClaims } from "../../../../src/commands/status/findings/terminating";
+import { findDeletedPvcs } from "../../../../src/commands/status/findings/terminating";
 import { appsWith } from "../../commands/status/statusOf";
 import { PODS, READY, clusterWith, pod } from "./objects";
 
@@ -19,8 +19,8 @@ async function observe(deletion: object) {
     "/api/v1/secrets": [{ metadata, data: { A: btoa("acme") } }],
   });
   const list = jest.spyOn(objects, "list");
-  const terminatingClaims = await findTerminatingClaims(objects, () => objects.list(PODS), 0);
-  const findings = findDeletedClaims({
+  const terminatingClaims = await findTerminatingPvcs(objects, () => objects.list(PODS), 0);
+  const findings = findDeletedPvcs({
     ...NOTHING_OBSERVED,
     apps: appsWith({ terminatingClaims }),
   });

@@ -14,7 +14,10 @@ import { parseKubeApiError } from "../../../../src/clients/kube/failure";
 import { DRAINED } from "../../../../src/clients/k0s/observed";
 import { ProviderError } from "../../../../src/base/errors";
 import type { ErrorReason } from "../../../../src/base/errors";
-import { ROOT_KUSTOMIZATION_PATH, gitRepositoryPath } from "../../../../src/clients/flux/fluxObjects";
+import {
+  ROOT_KUSTOMIZATION_PATH,
+  gitRepositoryPath,
+} from "../../../../src/clients/flux/fluxObjects";
 import type { Context } from "../../../../src/provider/lifecycle/resource";
 import type { Limits } from "../../../../src/base/wait";
 import type { EngineLog } from "../../../../src/base/log";

@@ -19,7 +19,11 @@ import {
   parseHelmRecord,
   helmUnlockPatch,
 } from "../../../../src/clients/helm/release";
-import { isOurs, stackOwnerLabels, ownerStackInLabels } from "../../../../src/clients/helm/ownership";
+import {
+  isOurs,
+  stackOwnerLabels,
+  ownerStackInLabels,
+} from "../../../../src/clients/helm/ownership";
 import { parseHelmRelease } from "../../../../src/clients/helm/helmReleases";
 import { inputs } from "../../../../src/contract/resources/seed";
 import { withFirstValues } from "../../../../src/provider/resources/seed/state";

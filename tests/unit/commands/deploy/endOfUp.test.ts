@@ -238,7 +238,9 @@ test.each([
   [{ GitSeed: "update", FluxHandOver: "same" }, "push"],
   [{ GitSeed: "update", FluxHandOver: "update" }, undefined],
 ])("after the steps %j, the doubt about the repository is %s", (steps, doubt) => {
-  const actual = jest.requireActual<typeof repository>("../../../../src/commands/deploy/repository");
+  const actual = jest.requireActual<typeof repository>(
+    "../../../../src/commands/deploy/repository",
+  );
   const events = Object.entries(steps).map(([type, op]) => step(type, "a", { op }));
   expect(actual.doubtAboutRepository(logOf(...events))).toBe(doubt);
 });

@@ -12,7 +12,12 @@ import { loadImageArchive } from "../../../../src/commands/images/load";
 import { ArchiveSource } from "../../../../src/commands/images/source";
 import type { ImageStore, ImageStoreFacts } from "../../../../src/commands/images/store";
 import { BYTES_PER_MIB } from "../../../../src/contract/sizes";
-import { dockerLayout, makeLabImage, ociLayout, packTar } from "../../../../dev/lab/pods/imageArchive";
+import {
+  dockerLayout,
+  makeLabImage,
+  ociLayout,
+  packTar,
+} from "../../../../dev/lab/pods/imageArchive";
 import type { LabImage, TarFiles } from "../../../../dev/lab/pods/imageArchive";
 
 class Worker implements ImageStore {

@@ -2,7 +2,7 @@
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { CopyStackBackend } from "../../../../src/commands/lock/backend";
+import { TaggedStackBackend } from "../../../../src/commands/lock/backend";
 
 const PULUMI = `#!/bin/sh
 case "$*" in
@@ -29,9 +29,9 @@ afterEach(() => {
   rmSync(directory, { recursive: true });
 });
 
-function open(variables: NodeJS.ProcessEnv): Promise<CopyStackBackend> {
+function open(variables: NodeJS.ProcessEnv): Promise<TaggedStackBackend> {
   process.env = { PATH: `${directory}${delimiter}${before["PATH"] ?? ""}`, ...variables };
-  return CopyStackBackend.open({ directory, stack: "org/dev" }, join(directory, "scratch"));
+  return TaggedStackBackend.open({ directory, stack: "org/dev" }, join(directory, "scratch"));
 }
 
 test("on Pulumi Cloud, a stack with a running update is not idle", async () => {

@@ -1,8 +1,8 @@
 /** The lock of a holder, with a backend in memory and a simulated clock. */
 import { hostname } from "node:os";
 import { PULUMI_PROCESS_TAG, Locked } from "../../../../src/commands/lock/backend";
-import { CopyHolderLock } from "../../../../src/commands/lock/lock";
-import { copyLockName } from "../../../../src/commands/lock/markers";
+import { HeartbeatLock } from "../../../../src/commands/lock/lock";
+import { holderLockName } from "../../../../src/commands/lock/markers";
 import {
   CREATING_STACK_TAG,
   cancelKilledUpdate,
@@ -15,7 +15,7 @@ jest.mock("../../../../src/commands/lock/watchdog", () => ({
   LockWatchdog: jest.fn(() => ({ isRunning: true, extend: mockExtend, stop: () => undefined })),
 }));
 
-const LOCK = copyLockName("dev", "a");
+const LOCK = holderLockName("dev", "a");
 const stacks = new Map<string, Record<string, string>>();
 
 /** A command for the holder `a`. After `kill`, its heartbeats no longer reach the backend. */
@@ -43,7 +43,7 @@ function command(recover = jest.fn(() => Promise.resolve())) {
     },
   };
   const terminal = { note: jest.fn(), during: <T>(_: string, work: () => Promise<T>) => work() };
-  const lock = new CopyHolderLock(backend, LOCK, {
+  const lock = new HeartbeatLock(backend, LOCK, {
     terminal,
     signal: new AbortController().signal,
   });
@@ -205,6 +205,6 @@ test("a stack without a lease is unfinished only if no other command has created
   stacks.set(LOCK, { [CREATING_STACK_TAG]: "dev-1" });
   expect(await find()).toBe("dev-1");
   expect(await find(true, false)).toBeUndefined();
-  stacks.set(copyLockName("dev", "b"), { [CREATING_STACK_TAG]: "dev-1" });
+  stacks.set(holderLockName("dev", "b"), { [CREATING_STACK_TAG]: "dev-1" });
   expect(await find()).toBeUndefined();
 });

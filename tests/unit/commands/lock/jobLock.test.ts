@@ -7,7 +7,11 @@ import { delimiter, join } from "node:path";
 import { PULUMI_PROCESS_TAG } from "../../../../src/commands/lock/backend";
 import { withJobLock } from "../../../../src/commands/lock/jobLock";
 import type { OnPulumiStart } from "../../../../src/commands/pulumi/runner";
-import { HEARTBEAT_TAG, copyLockName, newLockMarker } from "../../../../src/commands/lock/markers";
+import {
+  HEARTBEAT_TAG,
+  holderLockName,
+  newLockMarker,
+} from "../../../../src/commands/lock/markers";
 import { resolveStack } from "../../../../src/commands/pulumi/selection";
 import type { Terminal } from "../../../../src/commands/terminal/terminal";
 
@@ -26,7 +30,7 @@ case "$*" in
   cancel*) [ "$stack" != prod ] || rm -f locked ;;
 esac
 `;
-const LOCK = copyLockName("prod", "");
+const LOCK = holderLockName("prod", "");
 const before = process.env;
 let directory = "";
 const notes: string[] = [];

@@ -2,7 +2,10 @@
 import { problemsOfUp } from "../../../../src/commands/plan/build";
 import { formatFailedRun } from "../../../../src/commands/plan/report/failure";
 import { changeDetailsBlock, driftTable } from "../../../../src/commands/plan/report/sections";
-import { siteKeyForProperty, fullSiteKeyForProperty } from "../../../../src/contract/changes/siteWords";
+import {
+  siteKeyForProperty,
+  fullSiteKeyForProperty,
+} from "../../../../src/contract/changes/siteWords";
 import { END, build, logOf, plain, planOf, refresh, said, step, urnOf } from "./eventLog";
 
 const WHAT = "hv2 (192.0.2.12:22): cannot be reached: timeout";

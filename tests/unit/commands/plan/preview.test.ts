@@ -1,7 +1,10 @@
 /** What a preview's events mean. */
 import { buildPreview } from "../../../../src/commands/plan/build";
 import type { PreviewResult } from "../../../../src/commands/plan/build";
-import { parseObservationNotices, parseProviderNotices } from "../../../../src/commands/plan/notices";
+import {
+  parseObservationNotices,
+  parseProviderNotices,
+} from "../../../../src/commands/plan/notices";
 import { SecretHidingReader } from "../../../../src/commands/pulumi/values";
 import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../../../src/base/wire";
 import { END, build, logOf, refresh, said, step, urnOf } from "./eventLog";

@@ -4,7 +4,10 @@ import { join } from "node:path";
 import { z } from "zod";
 import { buildClusterLayout } from "../../../../src/commands/stack/hostLoss/layout";
 import { tabulateStack } from "../../../../src/commands/status/findings/observedStack";
-import { assessHostLosses, worsenedHostLosses } from "../../../../src/commands/stack/hostLoss/losses";
+import {
+  assessHostLosses,
+  worsenedHostLosses,
+} from "../../../../src/commands/stack/hostLoss/losses";
 import { hostLossesOfPlan } from "../../../../src/commands/plan/losses";
 import { SecretHidingReader } from "../../../../src/commands/pulumi/values";
 import { hostLossTable } from "../../../../src/commands/plan/report/sections";

@@ -1,7 +1,10 @@
 /** Services in `status`, in the report of a preview, and in the table of losses. */
 import { parseProviderConfig } from "../../../../src/base/parseConfig";
 import { buildClusterLayout } from "../../../../src/commands/stack/hostLoss/layout";
-import { assessHostLosses, worsenedHostLosses } from "../../../../src/commands/stack/hostLoss/losses";
+import {
+  assessHostLosses,
+  worsenedHostLosses,
+} from "../../../../src/commands/stack/hostLoss/losses";
 import { renderPlanOverview } from "../../../../src/commands/plan/report/overview";
 import { hostLossTable } from "../../../../src/commands/plan/report/sections";
 import { tabulateStack } from "../../../../src/commands/status/findings/observedStack";

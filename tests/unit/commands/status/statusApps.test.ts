@@ -2,12 +2,15 @@
 import { asRead } from "../../../../src/base/reading";
 import { withObservedBackups } from "../../../../src/commands/stack/hostLoss/losses";
 import type { HostLoss } from "../../../../src/commands/stack/hostLoss/losses";
-import type { ObservedStack, VmStatus } from "../../../../src/commands/status/findings/observedStack";
-import type { ClaimStatus } from "../../../../src/pvcs/clients/location";
+import type {
+  ObservedStack,
+  VmStatus,
+} from "../../../../src/commands/status/findings/observedStack";
+import type { PvcStatus } from "../../../../src/pvcs/clients/location";
 import { appsWith, failedRead, statusOf } from "./statusOf";
 import type { AppValues } from "./statusOf";
 
-const LOCAL: ClaimStatus = {
+const LOCAL: PvcStatus = {
   claim: "gitea/gitea-shared-storage",
   size: "10Gi",
   storage: "local",
@@ -16,12 +19,12 @@ const LOCAL: ClaimStatus = {
   lostWith: ["hv1"],
   data: "present",
 };
-const GONE: ClaimStatus = {
+const GONE: PvcStatus = {
   ...LOCAL,
   data: "gone",
   loss: { node: "kw1", cause: "directory missing" },
 };
-const ON_CEPH: ClaimStatus = {
+const ON_CEPH: PvcStatus = {
   ...LOCAL,
   claim: "shop/data",
   storage: "ceph",
@@ -157,7 +160,7 @@ test.each<[string, Apps, boolean]>([
   expect(text.includes("Keep them")).toBe(!advisesPurge);
 });
 
-test.each<[string, ClaimStatus["data"], boolean]>([
+test.each<[string, PvcStatus["data"], boolean]>([
   ["hv2", "present", true],
   ["hv2", "unknown", false],
   ["hv2", "gone", false],

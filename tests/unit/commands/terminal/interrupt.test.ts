@@ -1,5 +1,8 @@
 /** Ctrl-C during a command that has to clean up. */
-import { handleClosedTerminal, runInterruptibly } from "../../../../src/commands/terminal/interrupt";
+import {
+  handleClosedTerminal,
+  runInterruptibly,
+} from "../../../../src/commands/terminal/interrupt";
 
 afterEach(() => jest.useRealTimers());
 

@@ -1,6 +1,10 @@
 /** Root in a guest cannot lead the provider's SSH connection to another machine. */
 import { spawnSync } from "node:child_process";
-import { SCRIPT_LOADER, encodeScriptStdin, assembleScript } from "../../../../src/clients/ssh/script";
+import {
+  SCRIPT_LOADER,
+  encodeScriptStdin,
+  assembleScript,
+} from "../../../../src/clients/ssh/script";
 import type { Parameters } from "../../../../src/clients/ssh/script";
 import type { HostPool } from "../../../../src/provider/lifecycle/pool";
 import { keyPair, startScriptedHost } from "../../../grpc/scriptedHost";

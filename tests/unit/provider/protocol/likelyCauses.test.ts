@@ -5,10 +5,10 @@ import { withForgetRemedy } from "../../../../src/provider/lifecycle/closedHosts
 import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
 import { RegisteredResources } from "../../../../src/provider/protocol/registeredResources";
 import { UnreadResources } from "../../../../src/provider/protocol/unreadResources";
-import { refuseClaimedHost } from "../../../../src/provider/resources/hypervisor/tenancy";
+import { refuseTakenHost } from "../../../../src/provider/resources/hypervisor/tenancy";
 import {
-  sharedClaimName,
-  makeSharedClaim,
+  sharedTenancyName,
+  makeSharedTenancy,
 } from "../../../../src/provider/resources/hypervisor/hostRecords";
 import { nixClosureResource } from "../../../../src/provider/resources/nixClosure";
 import { vmReservationSchema } from "../../../../src/contract/resources/vm";
@@ -50,10 +50,10 @@ test.each([true, false])(
       shared,
       wants: [vmReservationSchema.parse({ name: "web", memoryMiB: 1 })],
     };
-    const record = makeSharedClaim(empty, before, wanted.wants, undefined, {}, {});
-    const facts = { ...empty, records: new Map([[`hosts/${sharedClaimName(before)}`, record]]) };
+    const record = makeSharedTenancy(empty, before, wanted.wants, undefined, {}, {});
+    const facts = { ...empty, records: new Map([[`hosts/${sharedTenancyName(before)}`, record]]) };
     const context = contextOf(urnOf("prod", "Hypervisor"));
-    expect(() => refuseClaimedHost(context, wanted, facts, undefined)).toThrow(
+    expect(() => refuseTakenHost(context, wanted, facts, undefined)).toThrow(
       /stack dev of project p[^]*docs\/import\.md#a-renamed-stack/,
     );
   },

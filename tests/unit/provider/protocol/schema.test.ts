@@ -1,7 +1,10 @@
 /** The package schema, from which Pulumi makes SDKs of other languages. */
 import { z } from "zod";
 import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
-import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../src/provider/protocol/schema";
+import {
+  pulumiPackageSchema,
+  pulumiResourceSchema,
+} from "../../../../src/provider/protocol/schema";
 import { volumeResource } from "../../../../src/provider/resources/volume";
 
 const spec = z.looseObject({

@@ -4,7 +4,10 @@ import { InitFailed, PartialFailure } from "../../../../src/base/errors";
 import { withPulumiLifecycle } from "../../../../src/provider/lifecycle/lifecycle";
 import { RESOURCES_BY_TOKEN } from "../../../../src/provider/resources";
 import type { ResourceDefinition } from "../../../../src/provider/lifecycle/resource";
-import { pulumiPackageSchema, pulumiResourceSchema } from "../../../../src/provider/protocol/schema";
+import {
+  pulumiPackageSchema,
+  pulumiResourceSchema,
+} from "../../../../src/provider/protocol/schema";
 import { SecretValue, UNKNOWN_VALUE } from "../../../../src/base/wire";
 import type { WireValue, WireMap } from "../../../../src/base/wire";
 import { contextOf } from "../context";

@@ -1,6 +1,9 @@
 import * as fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb";
-import { decodeProtobufStruct, encodeProtobufStruct } from "../../../../src/provider/protocol/struct";
+import {
+  decodeProtobufStruct,
+  encodeProtobufStruct,
+} from "../../../../src/provider/protocol/struct";
 import { SecretValue, UNKNOWN_VALUE } from "../../../../src/base/wire";
 import { valueMap } from "../values";
 import { anyText } from "../../../anyText";

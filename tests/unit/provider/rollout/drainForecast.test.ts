@@ -1,5 +1,9 @@
 /** What a preview can tell about a drain: what lasts, and what a drain waits for. */
-import { parseDisruptionBudget, parseNodeTaint, parsePod } from "../../../../src/clients/kube/objects";
+import {
+  parseDisruptionBudget,
+  parseNodeTaint,
+  parsePod,
+} from "../../../../src/clients/kube/objects";
 import type { DisruptionBudget } from "../../../../src/clients/kube/objects";
 import { forecastDrain } from "../../../../src/provider/rollout/drainForecast";
 import type { PlannedDrain } from "../../../../src/provider/rollout/drainForecast";

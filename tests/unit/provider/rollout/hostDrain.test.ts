@@ -3,7 +3,11 @@ import type { K0sRole } from "../../../../src/contract/names";
 import { drainHost, undrainHost } from "../../../../src/provider/rollout/hostDrain";
 import type { HostDrain } from "../../../../src/provider/rollout/hostDrain";
 import { gate } from "../../../../src/provider/rollout/gate";
-import { CORDON_ANNOTATION, cordonNode, uncordonNode } from "../../../../src/provider/rollout/drain";
+import {
+  CORDON_ANNOTATION,
+  cordonNode,
+  uncordonNode,
+} from "../../../../src/provider/rollout/drain";
 import type { KubeNode } from "../../../../src/clients/kube/objects";
 import { DRAINED, DRAINING_KEY, listedMembers } from "../../../../src/clients/k0s/observed";
 import { k0sNodeResource } from "../../../../src/provider/resources/k0sNode";

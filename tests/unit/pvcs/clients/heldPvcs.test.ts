@@ -1,5 +1,5 @@
 /** The holders of a PVC, by the rules of Kubernetes' PVC protection controller. */
-import { holdsClaim } from "../../../../src/pvcs/clients/heldPvcs";
+import { holdsPvc } from "../../../../src/pvcs/clients/heldPvcs";
 import { parsePod } from "../../../../src/clients/kube/objects";
 
 const ENDING = { deletionTimestamp: "2026-01-01T00:00:00Z", deletionGracePeriodSeconds: 30 };
@@ -23,7 +23,7 @@ test.each([
   ["has no node", { spec: { nodeName: undefined } }, false],
   ["is in another namespace", { metadata: { namespace: "other" } }, false],
 ])("a pod that mounts the PVC and %s", (_, pod, holds) => {
-  expect(holdsClaim(podWith(pod), { name: "shop/data" })).toBe(holds);
+  expect(holdsPvc(podWith(pod), { name: "shop/data" })).toBe(holds);
 });
 
 test.each([
@@ -31,5 +31,5 @@ test.each([
   ["is shut down", SHUT_DOWN, "u1", false],
   ["is not its owner", {}, "u2", false],
 ])("the pod of an ephemeral PVC that %s", (_, metadata, owner, holds) => {
-  expect(holdsClaim(podWith({ metadata }), { name: "shop/web-cache", owner })).toBe(holds);
+  expect(holdsPvc(podWith({ metadata }), { name: "shop/web-cache", owner })).toBe(holds);
 });

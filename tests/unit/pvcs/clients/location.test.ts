@@ -1,15 +1,23 @@
 /** Where the data of a claim is, and whether it outlives a hypervisor. */
 import { asRead } from "../../../../src/base/reading";
 import { appsWith, statusOf } from "../../commands/status/statusOf";
-import { locateClaims } from "../../../../src/pvcs/clients/location";
+import { locatePvcs } from "../../../../src/pvcs/clients/location";
 import type { WorkerDisks } from "../../../../src/pvcs/clients/localData";
 import { listAllWorkloads } from "../../../../src/clients/apps/unready";
-import { DEPLOYMENTS, MEMBERS, NODES, VOLUMES, clusterWith, onNodes, volume } from "../../clients/apps/objects";
+import {
+  DEPLOYMENTS,
+  MEMBERS,
+  NODES,
+  VOLUMES,
+  clusterWith,
+  onNodes,
+  volume,
+} from "../../clients/apps/objects";
 
 async function claimsIn(lists: Record<string, object[]>, disks: Partial<WorkerDisks> = {}) {
   const { objects } = clusterWith(lists);
   const workloads = await listAllWorkloads(objects);
-  return locateClaims(objects, {
+  return locatePvcs(objects, {
     members: MEMBERS,
     nodes: NODES,
     workloads,

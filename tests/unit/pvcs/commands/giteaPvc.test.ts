@@ -1,25 +1,25 @@
 /** Which PVC is that of our own Gitea. */
 import { existsSync, readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { giteaClaimInSite } from "../../../../src/pvcs/site/giteaPvc";
-import { giteaClaimInState } from "../../../../src/pvcs/commands/giteaPvc";
+import { giteaPvcInSite } from "../../../../src/pvcs/site/giteaPvc";
+import { giteaPvcInState } from "../../../../src/pvcs/commands/giteaPvc";
 
 const RELEASES = join(__dirname, "../../../fixtures/releases");
 
 test("a site names it by its namespace and its values", () => {
   const claimIn = (name: string, values: object) =>
-    giteaClaimInSite({ gitOps: { seeds: [{ name, releases: [{ namespace: "git", values }] }] } });
+    giteaPvcInSite({ gitOps: { seeds: [{ name, releases: [{ namespace: "git", values }] }] } });
   expect(claimIn("gitea", {})).toBe("git/gitea-shared-storage");
   expect(claimIn("gitea", { persistence: { claimName: "repos" } })).toBe("git/repos");
   expect(claimIn("openebs", {})).toBeUndefined();
-  expect(giteaClaimInSite({})).toBeUndefined();
+  expect(giteaPvcInSite({})).toBeUndefined();
 });
 
 test("a state names it by the seed below our component, whatever another seed is called", () => {
   const inputs = { namespace: "git", values: '{"persistence":{"claimName":"repos"}}' };
   const claimBelow = (parent: string) => {
     const urn = `urn:pulumi:a::b::pulumi-microvm:components:${parent}$microvm:index:Seed::gitea`;
-    return giteaClaimInState({ resources: [{ urn, inputs }] });
+    return giteaPvcInState({ resources: [{ urn, inputs }] });
   };
   expect(claimBelow("GiteaServer")).toBe("git/repos");
   expect(claimBelow("OpenEbs")).toBeUndefined();
@@ -29,6 +29,6 @@ test.each(readdirSync(RELEASES).filter((name) => existsSync(join(RELEASES, name,
   "the state of the release %s names it",
   (release) => {
     const { deployment } = JSON.parse(readFileSync(join(RELEASES, release, "state.json"), "utf8"));
-    expect(giteaClaimInState(deployment)).toBe("gitea/gitea-shared-storage");
+    expect(giteaPvcInState(deployment)).toBe("gitea/gitea-shared-storage");
   },
 );

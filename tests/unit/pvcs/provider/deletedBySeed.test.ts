@@ -1,11 +1,11 @@
 /** The upgrade of a seed whose PVC is being deleted. */
 import { NOTHING_CONFIRMED } from "../../../../src/contract/confirmation";
-import type { DeletedClaim } from "../../../../src/pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../../../src/pvcs/contract/deletedPvcs";
 import type { Context } from "../../../../src/provider/lifecycle/resource";
 import { FakeSeeds, RECORDED, WANTED, bound } from "../../provider/resources/seed/fakeSeeds";
 
 const DELETED = { deletionTimestamp: "2026-01-01T00:00:00Z" };
-const LOSS: DeletedClaim = { name: "apps/data", uid: "u1", volume: "pv", isErased: true };
+const LOSS: DeletedPvc = { name: "apps/data", uid: "u1", volume: "pv", isErased: true };
 
 function seedsWith(namespace: string, ofPod: object = {}): FakeSeeds {
   const seeds = new FakeSeeds();
@@ -29,7 +29,7 @@ function upgrade(context: Context, isPreview: boolean): Promise<unknown> {
   return bound.update(context, { state: RECORDED, inputs: RECORDED }, news, isPreview);
 }
 
-const confirming = (seeds: FakeSeeds, claims: DeletedClaim[]): Context => ({
+const confirming = (seeds: FakeSeeds, claims: DeletedPvc[]): Context => ({
   ...seeds.pass(),
   confirmation: { ...NOTHING_CONFIRMED, claims },
 });

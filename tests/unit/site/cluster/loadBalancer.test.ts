@@ -1,5 +1,5 @@
 /** `cluster.loadBalancer`: the forms of its range, its rules, and its copies. */
-import { findCopyConflict } from "../../../../src/temporaryClusters/site/neighbours";
+import { findNeighbourConflict } from "../../../../src/temporaryClusters/site/neighbours";
 import { parseSiteWithWarnings } from "../../../../src/site/load";
 import { siteFilesForNix } from "../../../../src/site/siteJson";
 import { parseSite } from "../../../siteFiles";
@@ -257,7 +257,7 @@ describe("copies", () => {
 
   test("are compared with the range and the VMs of another site", () => {
     const copies = copiesOf(textOf("192.0.2.200-203"));
-    const clashWith = (text: string) => findCopyConflict(copies, [parseSite(text, "x.yaml")]);
+    const clashWith = (text: string) => findNeighbourConflict(copies, [parseSite(text, "x.yaml")]);
     expect(clashWith(withRange("192.0.2.204-209"))).toBeUndefined();
     expect(clashWith(withRange("192.0.2.213-215"))).toBe(
       "temporary cluster 2 gets the address 192.0.2.213",

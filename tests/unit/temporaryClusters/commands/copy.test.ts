@@ -6,9 +6,15 @@ import { join } from "node:path";
 import { localConfigSchema } from "../../../../src/base/configSchema";
 import { printable } from "../../../../src/base/printable";
 import { printableShellWord } from "../../../../src/base/shell";
-import { findRemovalHosts, addHostsFromState } from "../../../../src/temporaryClusters/commands/hosts";
-import { isHistoryRewritten, whyLeftoversMustStay } from "../../../../src/temporaryClusters/commands/take";
-import { copyLeaseFields, copyLeaseLabel } from "../../../../components/lifetime";
+import {
+  findRemovalHosts,
+  addHostsFromState,
+} from "../../../../src/temporaryClusters/commands/hosts";
+import {
+  isHistoryRewritten,
+  whyLeftoversMustStay,
+} from "../../../../src/temporaryClusters/commands/take";
+import { tenancyLeaseFields, tenancyLeaseLabel } from "../../../../components/lifetime";
 
 test.each(["pr-17", "it's $(echo x) `y` *", "~", "a\nb\u001b[2J\u202e1'é😀"])(
   "the holder %j is printable, and a shell reads it back",
@@ -36,8 +42,8 @@ test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
   "only the holder %j recognizes its copy on a host",
   (holder) => {
     const settings = { lease: { holder, expires: "2999-01-01T00:00:00Z" } };
-    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = copyLeaseFields(settings);
-    const lease = copyLeaseLabel(settings) ?? "";
+    const { leaseHolderSha256: holderSha256, leaseExpires: expires } = tenancyLeaseFields(settings);
+    const lease = tenancyLeaseLabel(settings) ?? "";
     const objects = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
     const reasonFor = (one: string): string | undefined =>
       whyLeftoversMustStay(objects, {

@@ -1,5 +1,5 @@
 /** What `copy up` prints at its end. tests/lab/cli/copies.test.ts has the deployment. */
-import { copyUpCommand } from "../../../../src/temporaryClusters/commands/command";
+import { temporaryUpCommand } from "../../../../src/temporaryClusters/commands/command";
 import { endUp } from "../../../../src/commands/deploy/result";
 import { makeStdioTerminal } from "../../../../src/commands/terminal/terminal";
 
@@ -13,7 +13,7 @@ jest.mock("../../../../src/commands/stack/site", () => ({
 }));
 jest.mock("../../../../src/commands/lock/backend", () => ({
   ...jest.requireActual<object>("../../../../src/commands/lock/backend"),
-  CopyStackBackend: {
+  TaggedStackBackend: {
     open: () => ({
       base: "dev",
       directory: ".",
@@ -24,7 +24,7 @@ jest.mock("../../../../src/commands/lock/backend", () => ({
 }));
 jest.mock("../../../../src/temporaryClusters/commands/leases", () => ({
   ...jest.requireActual<object>("../../../../src/temporaryClusters/commands/leases"),
-  CopyLeases: jest.fn((backend: object) => ({
+  TemporaryLeases: jest.fn((backend: object) => ({
     backend,
     all: () => [],
     withLock: (_caller: object, _holder: string, _unlocks: boolean, work: () => unknown) => work(),
@@ -32,8 +32,8 @@ jest.mock("../../../../src/temporaryClusters/commands/leases", () => ({
 }));
 jest.mock("../../../../src/temporaryClusters/commands/take", () => ({
   gitHeadCommit: () => undefined,
-  describeCopyHolder: () => "",
-  leaseFreeCopy: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
+  describeLeaseHolder: () => "",
+  leaseFreeCluster: () => ({ stack: "dev-2", number: 2, lease: { holder: "pr-17", expires: "" } }),
 }));
 
 async function printed(json: boolean): Promise<string> {
@@ -45,7 +45,7 @@ async function printed(json: boolean): Promise<string> {
     return Promise.resolve(5);
   });
   const flags = { directory: ".", stack: "org/dev", json };
-  expect(await copyUpCommand(terminal, "pr-17", flags)).toBe(5);
+  expect(await temporaryUpCommand(terminal, "pr-17", flags)).toBe(5);
   return lines.join("\n");
 }
 

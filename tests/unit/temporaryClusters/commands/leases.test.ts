@@ -1,16 +1,19 @@
 /** Who gets a copy, and when it is erased. Hosts and backend are in memory. */
 import { sha256 } from "../../../../src/base/hash";
 import type { StackName } from "../../../../src/base/urn";
-import { copyDownCommand, copySweepCommand } from "../../../../src/temporaryClusters/commands/command";
-import { copyUpCommand } from "../../../../src/temporaryClusters/commands/command";
+import {
+  temporaryDownCommand,
+  temporarySweepCommand,
+} from "../../../../src/temporaryClusters/commands/command";
+import { temporaryUpCommand } from "../../../../src/temporaryClusters/commands/command";
 import * as removal from "../../../../src/temporaryClusters/commands/remove";
-import { CopyStackBackend } from "../../../../src/commands/lock/backend";
+import { TaggedStackBackend } from "../../../../src/commands/lock/backend";
 import { withOpenHosts } from "../../../../src/commands/stack/stackHosts";
 import { makeStdioTerminal } from "../../../../src/commands/terminal/terminal";
 
 const mockAcquire = jest.fn<boolean, []>();
 jest.mock("../../../../src/commands/lock/lock", () => ({
-  CopyHolderLock: class {
+  HeartbeatLock: class {
     acquire = () => Promise.resolve(mockAcquire());
     release = () => Promise.resolve();
   },
@@ -79,12 +82,12 @@ function leasedCopy(expires = FUTURE) {
       return Promise.resolve(found.map((host) => ({ ...OBJECTS, host, expires })));
     },
   };
-  jest.spyOn(removal, "removeCopy").mockImplementation((_hosts, { stack }, names) => {
+  jest.spyOn(removal, "removeTemporaryCluster").mockImplementation((_hosts, { stack }, names) => {
     steps.push(`erase ${stack}`);
     for (const name of names ?? ["hv1", "hv2"]) records.delete(name);
     return Promise.resolve([]);
   });
-  jest.spyOn(CopyStackBackend, "open").mockResolvedValue(backend);
+  jest.spyOn(TaggedStackBackend, "open").mockResolvedValue(backend);
   jest.mocked(withOpenHosts).mockImplementation((_stack, _signal, work) => work(hosts));
   return { backend, leases, records, inMaintenance, steps };
 }
@@ -98,9 +101,9 @@ async function run(verb: "up" | "down" | "sweep", holder = "pr-1"): Promise<stri
   const terminal = { ...makeStdioTerminal(), print, note: print };
   const flags = { directory: ".", stack: "dev" };
   const commands = {
-    up: () => copyUpCommand(terminal, holder, flags),
-    down: () => copyDownCommand(terminal, holder, flags),
-    sweep: () => copySweepCommand(terminal, flags),
+    up: () => temporaryUpCommand(terminal, holder, flags),
+    down: () => temporaryDownCommand(terminal, holder, flags),
+    sweep: () => temporarySweepCommand(terminal, flags),
   };
   expect(await commands[verb]()).toBe(0);
   return lines.join("\n");

@@ -3,12 +3,12 @@ import { makeOwnershipRecord } from "../../../../src/base/ownership";
 import { parseProviderConfig } from "../../../../src/base/parseConfig";
 import { parseHostFacts } from "../../../../src/clients/host/facts/hostFacts";
 import type { HostFacts } from "../../../../src/clients/host/facts/hostFacts";
-import { copyLeaseLabel } from "../../../../components/lifetime";
+import { tenancyLeaseLabel } from "../../../../components/lifetime";
 import { inputs } from "../../../../src/contract/resources/hypervisor";
 import { HostPool } from "../../../../src/provider/lifecycle/pool";
 import { findMemoryShortage } from "../../../../src/provider/resources/hypervisor/capacity";
-import { refuseCopyBlockingStack } from "../../../../src/temporaryClusters/provider/leaseRefusals";
-import { sharedClaimName } from "../../../../src/provider/resources/hypervisor/hostRecords";
+import { refuseLeaseBlockingStack } from "../../../../src/temporaryClusters/provider/leaseRefusals";
+import { sharedTenancyName } from "../../../../src/provider/resources/hypervisor/hostRecords";
 import {
   collectHostDemand,
   freeHostCapacity,
@@ -30,7 +30,7 @@ function host(claims: Record<string, object>): HostFacts {
   const records = new Map([...facts.records].filter(([key]) => key.startsWith("vms/")));
   for (const [stack, claim] of Object.entries(claims)) {
     records.set(
-      `hosts/${sharedClaimName(urn(stack))}`,
+      `hosts/${sharedTenancyName(urn(stack))}`,
       makeOwnershipRecord(urn(stack), { wants: [], ...claim }),
     );
   }
@@ -76,12 +76,14 @@ test("a stop warns if the start would meet the reserve", () => {
 });
 
 test("a copy stays away from VMs without a claim", () => {
-  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({}))).toThrow(/dev-1.*no tenancy/);
-  expect(() => refuseCopyBlockingStack(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
+  expect(() => refuseLeaseBlockingStack(urn("dev-2"), "hv1", host({}))).toThrow(
+    /dev-1.*no tenancy/,
+  );
+  expect(() => refuseLeaseBlockingStack(urn("dev-2"), "hv1", host({ "dev-1": {} }))).not.toThrow();
 });
 
 test("the refusal of a reboot names holder and expiry, as text", () => {
-  const text = copyLeaseLabel({
+  const text = tenancyLeaseLabel({
     lease: { holder: 'a"\n\u001b[2J<{%reset%}>', expires: "2030-01-01T00:00:00Z" },
   });
   const lease = Buffer.from(text ?? "").toString("base64");

@@ -15,7 +15,7 @@ import { decrypt } from "../../../../gitops/tree/sops";
 import { findK8upFiles } from "../../../site/tree";
 import type { BackupFilePaths } from "../../../site/tree";
 import type { BackupSiteKeys, SiteModel } from "../../../../site/model";
-import { claimBackupPath } from "../../../../site/stack";
+import { pvcBackupPath } from "../../../../site/stack";
 import type { StackSite } from "../../../../site/stack";
 import { readTreeOffline } from "../../../../commands/stack/tree";
 import { failUsage } from "../../../../commands/terminal/errors";
@@ -52,7 +52,7 @@ export async function readK8upSettings(
     password: variables["RESTIC_PASSWORD"],
     accessKey: variables[isS3 ? "AWS_ACCESS_KEY_ID" : "RESTIC_REST_USERNAME"],
     secretKey: variables[isS3 ? "AWS_SECRET_ACCESS_KEY" : "RESTIC_REST_PASSWORD"],
-    pingUrl: (await readEntries(paths.ping, pings, ageKey))[claimBackupPath(stackSite)],
+    pingUrl: (await readEntries(paths.ping, pings, ageKey))[pvcBackupPath(stackSite)],
   };
   const stated = Object.entries(keys).filter(([, value]) => value !== undefined);
   return { keys: Object.fromEntries(stated), secrets };

@@ -4,12 +4,12 @@ import { PollAgain, endsInTime, poll } from "../../../../base/wait";
 import { retryTimedOutApps } from "../../../../clients/flux/retry";
 import { getPvc, pvcTitle, splitPvcTitle } from "../../../../clients/kube/volumes";
 import { listOwedData } from "../../../../pvcs/clients/owed/records";
-import { readOwedClaim } from "../../../../pvcs/clients/owed/savedPvc";
+import { readOwedPvc } from "../../../../pvcs/clients/owed/savedPvc";
 import { describeDataSource } from "../../../../pvcs/contract/owedData";
 import type { DataSource } from "../../../../pvcs/contract/owedData";
 import type { PlannedData } from "../../../contract/recovery";
 import { refuseLosses, settleOwedData } from "../../../../pvcs/commands/settle";
-import type { ClaimWorkWithHosts } from "../../../../pvcs/commands/work";
+import type { PvcWorkWithHosts } from "../../../../pvcs/commands/work";
 
 /** How long Flux or a StatefulSet may take to make the next PVC. */
 const APPLY_MS = 600_000;
@@ -26,7 +26,7 @@ export interface SettledNamespaces {
 
 /** Goes on after the time limit: a PVC may have left the tree since its last backup. */
 export async function settleNamespaces(
-  work: ClaimWorkWithHosts,
+  work: PvcWorkWithHosts,
   planned: readonly PlannedData[],
   print: (line: string) => void,
 ): Promise<SettledNamespaces> {
@@ -77,12 +77,12 @@ export async function settleNamespaces(
 
 /** Those that are still owed their data. */
 async function listOpenClaims(
-  { objects }: ClaimWorkWithHosts,
+  { objects }: PvcWorkWithHosts,
   planned: readonly PlannedData[],
 ): Promise<(PlannedData & { isMade: boolean })[]> {
   const open = (await listOwedData(objects)).map(async (record) => {
     const one = planned.find(({ claim }) => pvcTitle(claim) === pvcTitle(record.claim));
-    return one ? { ...one, isMade: (await readOwedClaim(objects, record)) !== undefined } : [];
+    return one ? { ...one, isMade: (await readOwedPvc(objects, record)) !== undefined } : [];
   });
   return (await Promise.all(open)).flat();
 }

@@ -5,7 +5,7 @@ import type { VolumeData } from "../../../../pvcs/clients/localData";
 import { volumeChosenAt } from "../../../../backups/clients/history";
 import { isProvisionedName, pvcTitle } from "../../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../../clients/kube/volumes";
-import { CLAIM_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../backups/contract/pvcBackups";
+import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../backups/contract/pvcBackups";
 import type { Context } from "../../../../provider/lifecycle/resource";
 import { openWorkerDisks } from "../../../../observation/workerDisks";
 import { isVolumeDataGone } from "../../../../observation/apps";
@@ -80,7 +80,7 @@ export async function surveyVolumes(
       uid: metadata.uid,
       node,
       since: volumeChosenAt(volume),
-      isChosen: CLAIM_DATA_SINCE in metadata.annotations,
+      isChosen: PVC_DATA_SINCE in metadata.annotations,
       restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
       claim: pvcTitle(spec.claimRef),
       ...verdict,

@@ -8,7 +8,10 @@ import { pipeline } from "node:stream/promises";
 import { buffer } from "node:stream/consumers";
 import { parse } from "yaml";
 import { openBackup, verifyBackup } from "../../../../../src/backups/commands/cluster/archive";
-import { backupTime, backupVerifyCommand } from "../../../../../src/backups/commands/cluster/backup";
+import {
+  backupTime,
+  backupVerifyCommand,
+} from "../../../../../src/backups/commands/cluster/backup";
 import { withChosenBackup } from "../../../../../src/backups/commands/cluster/choice";
 import { BACKUP_SECRETS } from "../../../../../src/backups/contract/backups";
 import { openRepositoryAt } from "../../../../../src/backups/commands/bucket";

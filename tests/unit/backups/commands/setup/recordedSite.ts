@@ -5,7 +5,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { Recording } from "../../../../../dev/lab/release/recording";
 import { backUpEverything } from "../../../../../src/backups/commands/all";
-import { claimsCheckCommand } from "../../../../../src/backups/commands/pvcs/command";
+import { pvcCheckCommand } from "../../../../../src/backups/commands/pvcs/command";
 import { upCommand } from "../../../../../src/commands/deploy/up";
 import { setStackSecret, setStackValue } from "../../../../../src/commands/pulumi/config";
 import { withStackCluster } from "../../../../../src/commands/stack/cluster";
@@ -101,7 +101,7 @@ export function useRecordedSite(): void {
     resticEnds();
     Object.assign(world, { secrets: { ageKey: AGE_KEY }, api: new FakeApi() });
 
-    const steps = { up: upCommand, backups: backUpEverything, check: claimsCheckCommand };
+    const steps = { up: upCommand, backups: backUpEverything, check: pvcCheckCommand };
     for (const [name, step] of Object.entries(steps)) {
       const succeed = () => Promise.resolve(world.steps.push(name) && 0);
       jest.mocked(step).mockReset().mockImplementation(succeed);

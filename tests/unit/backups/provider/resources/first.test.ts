@@ -3,10 +3,13 @@ import { ProviderError } from "../../../../../src/base/errors";
 import { silentLog } from "../../../../../src/base/log";
 import { pause } from "../../../../../src/base/wait";
 import { readClusterUpload } from "../../../../../src/backups/clients/check";
-import { readBackupSettings, readRepositoryIds } from "../../../../../src/backups/clients/installation";
-import { listVolumeClaims } from "../../../../../src/clients/kube/volumes";
+import {
+  readBackupSettings,
+  readRepositoryIds,
+} from "../../../../../src/backups/clients/installation";
+import { listPvcs } from "../../../../../src/clients/kube/volumes";
 import { backUpCluster } from "../../../../../src/backups/provider/backups";
-import { backUpClaims } from "../../../../../src/backups/provider/pvcs";
+import { backUpPvcs } from "../../../../../src/backups/provider/pvcs";
 import { HostPool } from "../../../../../src/provider/lifecycle/pool";
 import { Stack } from "../../../../scripts/stack";
 
@@ -18,7 +21,7 @@ jest.mock("../../../../../src/backups/clients/check");
 jest.mock("../../../../../src/backups/clients/installation");
 jest.mock("../../../../../src/clients/kube/volumes", () => ({
   ...jest.requireActual<object>("../../../../../src/clients/kube/volumes"),
-  listVolumeClaims: jest.fn(),
+  listPvcs: jest.fn(),
 }));
 jest.mock("../../../../../src/backups/provider/backups");
 jest.mock("../../../../../src/backups/provider/pvcs");
@@ -49,8 +52,8 @@ beforeEach(() => {
   openCluster = jest.spyOn(HostPool.prototype, "cluster").mockReturnValue({ objects: () => ({}) });
   jest.mocked(readBackupSettings).mockResolvedValue({ repository: "r" });
   jest.mocked(readRepositoryIds).mockResolvedValue({ r: "id" });
-  jest.mocked(listVolumeClaims).mockResolvedValue([claim("data", "pv")]);
-  jest.mocked(backUpClaims).mockResolvedValue([saved("shop/data")]);
+  jest.mocked(listPvcs).mockResolvedValue([claim("data", "pv")]);
+  jest.mocked(backUpPvcs).mockResolvedValue([saved("shop/data")]);
   jest.mocked(backUpCluster).mockResolvedValue({ name: "new" });
   jest.mocked(readClusterUpload).mockResolvedValue({ name: "new", fault: "" });
 });
@@ -76,13 +79,13 @@ test("it names what has no backup and why, and leaves that to the schedule", asy
   const error = new ProviderError("operation", "kw2 is out of reach");
   const torn = { claim: "shop/db", result: "incomplete", cause: "no room" };
   jest
-    .mocked(backUpClaims)
+    .mocked(backUpPvcs)
     .mockResolvedValue([
       saved("shop/data"),
       { claims: ["shop/a", "shop/b"], outcomes: [], error },
       { claims: ["shop/db"], outcomes: [torn] },
     ]);
-  jest.mocked(listVolumeClaims).mockResolvedValue([claim("data", "pv"), claim("idle", "")]);
+  jest.mocked(listPvcs).mockResolvedValue([claim("data", "pv"), claim("idle", "")]);
   jest.mocked(readClusterUpload).mockResolvedValue({ name: "old", fault: "" });
   await stack.up(site());
   expect(infos[0]).toBe("The bucket has a backup of shop/data.");
@@ -96,14 +99,14 @@ test("it names what has no backup and why, and leaves that to the schedule", asy
 });
 
 test("a failure of the PVCs does not cost the cluster its backup", async () => {
-  jest.mocked(backUpClaims).mockRejectedValue(new Error("the API is busy"));
+  jest.mocked(backUpPvcs).mockRejectedValue(new Error("the API is busy"));
   await stack.up(site());
   expect(infos[0]).toBe("The bucket has a backup of the cluster.");
   expect(stack.warnings).toEqual([expect.stringContaining("of the PVCs: the API is busy")]);
 });
 
 test("it waits for a PVC that gets its volume", async () => {
-  jest.mocked(listVolumeClaims).mockResolvedValueOnce([claim("data", "")]);
+  jest.mocked(listPvcs).mockResolvedValueOnce([claim("data", "")]);
   await stack.up(site());
   expect(pause).toHaveBeenCalledTimes(1);
   expect(stack.warnings).toEqual([]);
@@ -113,9 +116,9 @@ test("after a bucket that was down, the next up makes the backups", async () => 
   jest.mocked(readRepositoryIds).mockResolvedValueOnce({});
   await stack.up(site());
   expect(stack.warnings).toEqual([expect.stringContaining("Nothing is backed up yet")]);
-  expect(backUpClaims).not.toHaveBeenCalled();
+  expect(backUpPvcs).not.toHaveBeenCalled();
   await stack.up(site());
-  expect(backUpClaims).toHaveBeenCalledTimes(1);
+  expect(backUpPvcs).toHaveBeenCalledTimes(1);
   expect(await stack.preview(site())).toEqual([]);
 });
 

@@ -35,7 +35,7 @@ import { rangeText } from "../../../../../src/contract/loadBalancer";
 import { findSopsRule, parseSopsRules } from "../../../../../src/clients/sops/rules";
 import type { SiteModel } from "../../../../../src/site/model";
 import { makeOwnershipRecord } from "../../../../../src/base/ownership";
-import { findClaimConflicts } from "../../../../../src/provider/resources/hypervisor/reservations";
+import { findTenancyConflicts } from "../../../../../src/provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../../src/site/load";
 import { blocks, overlaid, section } from "../../../../documents";
 import { LOCK } from "../../../../setUpPrograms";
@@ -575,7 +575,7 @@ soakDescribe("a second stack on the same hosts", () => {
   function expectNoConflict(first = site()): void {
     const second = site("staging");
     const others = [{ urn: URN, vms: first.vms.map(vmHostWants), cluster: first.cluster?.name }];
-    expect(findClaimConflicts(second.vms.map(vmHostWants), others, second.cluster?.name)).toEqual(
+    expect(findTenancyConflicts(second.vms.map(vmHostWants), others, second.cluster?.name)).toEqual(
       [],
     );
     expect(second.vms.map(({ role }) => role)).toContain("worker");

@@ -6,7 +6,11 @@ import {
 } from "../../../../../src/commands/setup/init/hosts";
 import { assignUplinks } from "../../../../../src/commands/setup/init/lan";
 import { hostLines, managedHostNixModule } from "../../../../../src/commands/setup/init/nixText";
-import { cluster, oneEach, buildSiteProposal } from "../../../../../src/commands/setup/init/proposal";
+import {
+  cluster,
+  oneEach,
+  buildSiteProposal,
+} from "../../../../../src/commands/setup/init/proposal";
 import { extendSiteText, renderNewSite } from "../../../../../src/commands/setup/init/siteText";
 import {
   WIFI,

@@ -3,22 +3,22 @@ import type { HostFacts, DiskImageFact } from "../../../../../src/clients/host/f
 import { makeOwnershipRecord } from "../../../../../src/base/ownership";
 import { describeStack } from "../../../../../src/base/urn";
 import {
-  unclaimedDiskMiB,
+  unreservedDiskMiB,
   findDiskShortages,
   memoryPeakWarning,
   findMemoryShortage,
 } from "../../../../../src/provider/resources/hypervisor/capacity";
 import { fileSystemOfPath } from "../../../../../src/provider/resources/shared/fileSystems";
 import {
-  hostClaimsDigest,
-  claimCoversCluster,
-  otherClaims,
-  sharedClaimName,
-  makeSharedClaim,
-  claimMatchesWants,
+  tenanciesDigest,
+  tenancyCoversCluster,
+  otherTenancies,
+  sharedTenancyName,
+  makeSharedTenancy,
+  tenancyMatchesWants,
 } from "../../../../../src/provider/resources/hypervisor/hostRecords";
 import {
-  findClaimConflicts,
+  findTenancyConflicts,
   withCurrentImagePaths,
 } from "../../../../../src/provider/resources/hypervisor/reservations";
 import { vmReservationSchema } from "../../../../../src/contract/resources/vm";
@@ -129,7 +129,7 @@ describe("disk", () => {
 
   test("that is left excludes what the images there can still take", () => {
     const vms = [vm("kc1", disk(here, 80)), vm("kc2", disk("/data/a.img", 500))];
-    expect(unclaimedDiskMiB(facts(...roots, image(here, 50)), vms, "/var/lib/microvms")).toBe(70);
+    expect(unreservedDiskMiB(facts(...roots, image(here, 50)), vms, "/var/lib/microvms")).toBe(70);
   });
 
   test("matters only if a volume is new or grows", () => {
@@ -167,22 +167,22 @@ describe("disk", () => {
 });
 
 test("VMs without addresses, MACs and vsock CIDs do not conflict", () => {
-  expect(findClaimConflicts([vm("a"), vm("b")], prod(vm("c"), vm("d")))).toEqual([]);
+  expect(findTenancyConflicts([vm("a"), vm("b")], prod(vm("c"), vm("d")))).toEqual([]);
 });
 
 test("each conflict is one line", () => {
   const more = { ip: "198.18.0.1", mac: "02:00:00:00:00:01", vsockCid: 3, ...disk("/a", 1) };
-  expect(findClaimConflicts([vm("a", more)], prod(vm("a", more)))).toHaveLength(5);
+  expect(findTenancyConflicts([vm("a", more)], prod(vm("a", more)))).toHaveLength(5);
 });
 
 test("clusters conflict only by name, and not with a stack without one", () => {
   const others = (cluster?: string): StackReservations[] => [{ urn: PROD, vms: [], cluster }];
-  expect(findClaimConflicts([], others("production"), "production")).toEqual([
+  expect(findTenancyConflicts([], others("production"), "production")).toEqual([
     "cluster production: its name is used by stack prod of project site",
   ]);
-  expect(findClaimConflicts([], others("production"), "staging")).toEqual([]);
-  expect(findClaimConflicts([], others(), "production")).toEqual([]);
-  expect(findClaimConflicts([], others())).toEqual([]);
+  expect(findTenancyConflicts([], others("production"), "staging")).toEqual([]);
+  expect(findTenancyConflicts([], others(), "production")).toEqual([]);
+  expect(findTenancyConflicts([], others())).toEqual([]);
 });
 
 test("a URN is shown as stack and project", () => {
@@ -191,13 +191,13 @@ test("a URN is shown as stack and project", () => {
 });
 
 describe("a shared claim", () => {
-  const own = (text: string): string => record(`hosts/${sharedClaimName(LAB)}`, text);
-  const first = makeSharedClaim(facts(), LAB, [vm("kc2"), vm("kc1")]);
+  const own = (text: string): string => record(`hosts/${sharedTenancyName(LAB)}`, text);
+  const first = makeSharedTenancy(facts(), LAB, [vm("kc2"), vm("kc1")]);
 
   test("does not depend on the order of the VMs in the site", () => {
-    expect(makeSharedClaim(facts(), LAB, [vm("kc1"), vm("kc2")])).toBe(first);
-    expect(claimMatchesWants(facts(own(first)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
-    expect(claimMatchesWants(facts(own(first)), LAB, [vm("kc1")])).toBe(false);
+    expect(makeSharedTenancy(facts(), LAB, [vm("kc1"), vm("kc2")])).toBe(first);
+    expect(tenancyMatchesWants(facts(own(first)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
+    expect(tenancyMatchesWants(facts(own(first)), LAB, [vm("kc1")])).toBe(false);
   });
 
   test("names the cluster; one of an older version does not, and stays valid", () => {
@@ -206,28 +206,28 @@ describe("a shared claim", () => {
       wants: [vm("kc1"), vm("kc2")],
       leaving: [],
     });
-    expect(claimMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
-    expect(claimMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")], "production")).toBe(
+    expect(tenancyMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")])).toBe(true);
+    expect(tenancyMatchesWants(facts(own(older)), LAB, [vm("kc1"), vm("kc2")], "production")).toBe(
       false,
     );
-    const named = makeSharedClaim(facts(), LAB, [], "production");
-    expect(claimMatchesWants(facts(own(named)), LAB, [], "production")).toBe(true);
-    const clusters = [older, named].map((text) => otherClaims("hv1", facts(own(text)), PROD));
+    const named = makeSharedTenancy(facts(), LAB, [], "production");
+    expect(tenancyMatchesWants(facts(own(named)), LAB, [], "production")).toBe(true);
+    const clusters = [older, named].map((text) => otherTenancies("hv1", facts(own(text)), PROD));
     expect(clusters.flat().map(({ cluster }) => cluster)).toEqual([undefined, "production"]);
     const covers = (lines: string[], before?: string): boolean =>
-      claimCoversCluster(facts(...lines), LAB, "staging", before);
+      tenancyCoversCluster(facts(...lines), LAB, "staging", before);
     expect([own(older), own(first), own(named)].map((line) => covers([line]))).toEqual([
       true,
       false,
       false,
     ]);
-    expect(covers([own(makeSharedClaim(facts(), LAB, [], "staging"))])).toBe(true);
+    expect(covers([own(makeSharedTenancy(facts(), LAB, [], "staging"))])).toBe(true);
     expect(covers([own(named)], "staging")).toBe(false);
   });
 
   test("that is missing covers the cluster of the last update", () => {
     const covers = (before?: string): boolean =>
-      claimCoversCluster(facts(), LAB, "staging", before);
+      tenancyCoversCluster(facts(), LAB, "staging", before);
     expect([undefined, "production", "staging"].map((before) => covers(before))).toEqual([
       false,
       false,
@@ -236,48 +236,48 @@ describe("a shared claim", () => {
   });
 
   test("of different stacks has different files", () => {
-    expect(sharedClaimName(LAB)).not.toBe(sharedClaimName(PROD));
-    expect(sharedClaimName(LAB)).toBe(
-      sharedClaimName(LAB.replace("Hypervisor::hv1", "Hypervisor::hv2")),
+    expect(sharedTenancyName(LAB)).not.toBe(sharedTenancyName(PROD));
+    expect(sharedTenancyName(LAB)).toBe(
+      sharedTenancyName(LAB.replace("Hypervisor::hv1", "Hypervisor::hv2")),
     );
   });
 
   test("keeps VMs that left the site until their records are gone", () => {
     const there = record("vms/kc2", makeOwnershipRecord(LAB, {}));
-    const second = makeSharedClaim(facts(own(first), there), LAB, [vm("kc1")]);
+    const second = makeSharedTenancy(facts(own(first), there), LAB, [vm("kc1")]);
     const seen = (...lines: string[]): string[] =>
-      otherClaims("hv1", facts(own(second), ...lines), PROD).flatMap(({ vms }) =>
+      otherTenancies("hv1", facts(own(second), ...lines), PROD).flatMap(({ vms }) =>
         vms.map(({ name }) => name),
       );
     expect(seen(there)).toEqual(["kc1", "kc2"]);
     expect(seen()).toEqual(["kc1"]);
     expect(seen(record("vms/kc2", makeOwnershipRecord(PROD, {})))).toEqual(["kc1"]);
-    const third = makeSharedClaim(facts(own(second), there), LAB, [vm("kc2")]);
-    expect(claimMatchesWants(facts(own(third)), LAB, [vm("kc2")])).toBe(true);
+    const third = makeSharedTenancy(facts(own(second), there), LAB, [vm("kc2")]);
+    expect(tenancyMatchesWants(facts(own(third)), LAB, [vm("kc2")])).toBe(true);
     expect(third.match(/"kc2"/g)).toHaveLength(1);
   });
 
   test("of this stack before `pulumi stack rename` is not of another stack", () => {
     const renamed = record("hosts/shared-0", first);
-    expect(otherClaims("hv1", facts(renamed), LAB)).toEqual([]);
-    expect(otherClaims("hv1", facts(renamed), PROD)).toHaveLength(1);
+    expect(otherTenancies("hv1", facts(renamed), LAB)).toEqual([]);
+    expect(otherTenancies("hv1", facts(renamed), PROD)).toHaveLength(1);
   });
 
   test("that cannot be read is an error", () => {
     for (const text of ["{}", "{", makeOwnershipRecord(PROD, { wants: [{ name: 1 }] })]) {
-      expect(() => otherClaims("hv1", facts(record("hosts/shared-0", text)), LAB)).toThrow(
+      expect(() => otherTenancies("hv1", facts(record("hosts/shared-0", text)), LAB)).toThrow(
         "the tenancy of another stack cannot be read",
       );
     }
-    expect(otherClaims("hv1", facts(record("hosts/host", "{")), LAB)).toEqual([]);
+    expect(otherTenancies("hv1", facts(record("hosts/host", "{")), LAB)).toEqual([]);
   });
 
   test("changes the digest of the claims; other records do not", () => {
-    const none = hostClaimsDigest(facts());
-    expect(hostClaimsDigest(facts(record("vms/kc1", "{}")))).toBe(none);
-    expect(hostClaimsDigest(facts(own(first)))).not.toBe(none);
+    const none = tenanciesDigest(facts());
+    expect(tenanciesDigest(facts(record("vms/kc1", "{}")))).toBe(none);
+    expect(tenanciesDigest(facts(own(first)))).not.toBe(none);
     const two = [own(first), record("hosts/host", "{}")];
-    expect(hostClaimsDigest(facts(...two))).toBe(hostClaimsDigest(facts(...two.reverse())));
+    expect(tenanciesDigest(facts(...two))).toBe(tenanciesDigest(facts(...two.reverse())));
   });
 });
 

@@ -2,7 +2,10 @@
 import { X509Certificate } from "node:crypto";
 import type { K0sFacts } from "../../../../../src/clients/host/facts/k0sFacts";
 import { makeOwnershipRecord } from "../../../../../src/base/ownership";
-import type { ClusterView, ControllerState } from "../../../../../src/provider/resources/member/view";
+import type {
+  ClusterView,
+  ControllerState,
+} from "../../../../../src/provider/resources/member/view";
 import { CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { EMPTY as WORKER } from "../../clusterStandIns";
 import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";

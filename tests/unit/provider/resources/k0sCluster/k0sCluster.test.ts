@@ -2,7 +2,10 @@
 import { makeKubeconfig, withApiUrl } from "../../../../../src/clients/k0s/kubeconfig";
 import { makeOwnershipRecord } from "../../../../../src/base/ownership";
 import { planClusterSteps } from "../../../../../src/provider/resources/k0sCluster/plan";
-import type { ClusterView, ControllerState } from "../../../../../src/provider/resources/member/view";
+import type {
+  ClusterView,
+  ControllerState,
+} from "../../../../../src/provider/resources/member/view";
 import {
   LOST,
   areWhole,
@@ -22,7 +25,10 @@ import { CA, CA_FINGERPRINT } from "../../../../scripts/fakeK0s";
 import { contextOf } from "../../context";
 import { API_CERTIFICATE, EMPTY, RUNNING, address, view, wanted } from "./clusterViews";
 import { etcdMember, observedOf } from "../../clusterStandIns";
-import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../src/provider/resources/member/data";
+import {
+  STOPPED_BY_DESTROY,
+  REGISTERS_AGAIN,
+} from "../../../../../src/provider/resources/member/data";
 import type { Inputs, State } from "../../../../../src/contract/resources/k0sCluster";
 
 const URN = "urn:pulumi:lab::pulumi-microvm::microvm:index:K0sCluster::cluster";

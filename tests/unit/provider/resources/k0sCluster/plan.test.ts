@@ -2,7 +2,10 @@
 import type { K0sRole } from "../../../../../src/contract/names";
 import { planClusterSteps } from "../../../../../src/provider/resources/k0sCluster/plan";
 import { readClusterView } from "../../../../../src/provider/resources/member/view";
-import type { ControllerState, MemberInputs } from "../../../../../src/provider/resources/member/view";
+import type {
+  ControllerState,
+  MemberInputs,
+} from "../../../../../src/provider/resources/member/view";
 import { contextOf } from "../../context";
 import { RUNNING, view, wanted } from "./clusterViews";
 import type { Given } from "./clusterViews";

@@ -8,7 +8,10 @@ import {
   replacedLabels,
 } from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
 import type { LabelsAndTaints } from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
-import { refreshedNodeState, k0sNodeState } from "../../../../../src/provider/resources/k0sNode/state";
+import {
+  refreshedNodeState,
+  k0sNodeState,
+} from "../../../../../src/provider/resources/k0sNode/state";
 import { node, observedOf, wantedOf } from "../../clusterStandIns";
 
 const NONE: LabelsAndTaints = { labels: {}, taints: [] };

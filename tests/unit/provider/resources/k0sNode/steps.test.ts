@@ -8,7 +8,10 @@ import {
 } from "../../../../../src/provider/resources/k0sNode/steps";
 import type { JoinFacts, JoinStep } from "../../../../../src/provider/resources/k0sNode/steps";
 import { EMPTY, wantedOf } from "../../clusterStandIns";
-import { STOPPED_BY_DESTROY, REGISTERS_AGAIN } from "../../../../../src/provider/resources/member/data";
+import {
+  STOPPED_BY_DESTROY,
+  REGISTERS_AGAIN,
+} from "../../../../../src/provider/resources/member/data";
 import { k0sNodeSteps } from "../../../../../src/provider/resources/k0sNode/converge";
 import { JOINING_STATE } from "../../../../../src/provider/resources/k0sNode/state";
 import { inputs } from "../../../../../src/contract/resources/k0sNode";

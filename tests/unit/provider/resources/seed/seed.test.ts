@@ -4,7 +4,10 @@ import { parseKubeObject } from "../../../../../src/clients/kube/objectClient";
 import { HelmRunner } from "../../../../../src/clients/helm/helm";
 import { encodeRelease, parseHelmRecord } from "../../../../../src/clients/helm/release";
 import { ProviderError } from "../../../../../src/base/errors";
-import { explainSeedChange, rookUpgradeSteps } from "../../../../../src/provider/resources/seed/report";
+import {
+  explainSeedChange,
+  rookUpgradeSteps,
+} from "../../../../../src/provider/resources/seed/report";
 import { seedReadinessGates } from "../../../../../src/provider/resources/seed/apply";
 import { workloadsOfRelease } from "../../../../../src/provider/resources/seed/look";
 import {

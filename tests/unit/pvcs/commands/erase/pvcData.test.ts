@@ -1,10 +1,17 @@
 /** `purge` names the PVCs whose data may be on the disks that it erases. */
 import { ProviderError } from "../../../../../src/base/errors";
 import { openWorkerDisks } from "../../../../../src/observation/workerDisks";
-import { warnOfClaimData } from "../../../../../src/pvcs/commands/erase/pvcData";
+import { warnOfPvcData } from "../../../../../src/pvcs/commands/erase/pvcData";
 import { resourceToken } from "../../../../../src/commands/pulumi/resources";
 import { openStackCluster } from "../../../../../src/commands/stack/cluster";
-import { MEMBERS, NODES, VOLUMES, clusterWith, onNodes, volume } from "../../../clients/apps/objects";
+import {
+  MEMBERS,
+  NODES,
+  VOLUMES,
+  clusterWith,
+  onNodes,
+  volume,
+} from "../../../clients/apps/objects";
 import { contextOf } from "../../../provider/context";
 
 jest.mock("../../../../../src/observation/workerDisks");
@@ -33,7 +40,7 @@ async function warningFor(vm: string, observe = () => Promise.resolve({ nodes: N
     during: (_: string, work: () => unknown) => work(),
   };
   const state = { config, resources: [{ type: resourceToken("K0sCluster") }] };
-  await warnOfClaimData(terminal, {}, state, vm);
+  await warnOfPvcData(terminal, {}, state, vm);
   return said.join("\n");
 }
 

@@ -1,7 +1,10 @@
 /** Whether Ceph has survived the loss of kw1. */
 import { recoveryRecord } from "../../../../../src/recovery/contract/recovery";
 import { openWorkerDisks } from "../../../../../src/observation/workerDisks";
-import { hasLostCeph, isCephStillLost } from "../../../../../src/recovery/commands/recover/cluster/ceph";
+import {
+  hasLostCeph,
+  isCephStillLost,
+} from "../../../../../src/recovery/commands/recover/cluster/ceph";
 import { MEMBERS } from "../../../clients/apps/objects";
 
 jest.mock("../../../../../src/observation/workerDisks");

@@ -1,6 +1,6 @@
 /** The backups at the end of a recovery. pods/drill makes real ones. */
 import { backUpClusterAndReport } from "../../../../../src/backups/commands/cluster/backup";
-import { backUpClaimsAndReport } from "../../../../../src/backups/commands/pvcs/backup";
+import { backUpPvcsAndReport } from "../../../../../src/backups/commands/pvcs/backup";
 import { makeFinalBackups } from "../../../../../src/recovery/commands/recover/finalBackups";
 import { clusterWith } from "../../../clients/apps/objects";
 
@@ -14,7 +14,7 @@ test("each backup that fails is named, and holds up no other", async () => {
   const context = { pool, signal: new AbortController().signal, deadline: Infinity };
   const note = jest.fn();
   jest.mocked(backUpClusterAndReport).mockRejectedValue(new Error("no space left"));
-  jest.mocked(backUpClaimsAndReport).mockImplementation((_terminal, _work, select) => {
+  jest.mocked(backUpPvcsAndReport).mockImplementation((_terminal, _work, select) => {
     const names = ["db", "files"].filter((name) =>
       select({ metadata: { namespace: "shop", name } }),
     );

@@ -1,8 +1,8 @@
 /** The commands that `recover` and `status` print for a directory without a volume. */
 import { execFileSync } from "node:child_process";
 import { adviseOnDirectories } from "../../../../../src/pvcs/clients/directories";
-import { withLikelyClaims } from "../../../../../src/pvcs/clients/directoryOwners";
-import { CLAIM_DATA_SINCE } from "../../../../../src/backups/contract/pvcBackups";
+import { withLikelyPvcs } from "../../../../../src/pvcs/clients/directoryOwners";
+import { PVC_DATA_SINCE } from "../../../../../src/backups/contract/pvcBackups";
 import { withoutCommandMarks } from "../../../../../src/contract/commands";
 import { findStrayDirectories } from "../../../../../src/pvcs/observation/directories";
 import { findDataLeftOnDisks } from "../../../../../src/recovery/commands/recover/pvcSteps";
@@ -39,7 +39,7 @@ const { objects } = clusterWith({
     old,
   ],
   [VOLUMES]: [
-    { metadata: { name: "pvc-restored", annotations: { [CLAIM_DATA_SINCE]: "2027" } }, spec: {} },
+    { metadata: { name: "pvc-restored", annotations: { [PVC_DATA_SINCE]: "2027" } }, spec: {} },
   ],
   "/api/v1/namespaces/wiki/pods": [
     pod("docs-5d8f7b6c4-x2x4z", "files"),
@@ -71,7 +71,7 @@ test.each([
   [{ pod: "blog/gone" }, []],
   [{}, ["shop/cache", "wiki/data-pg-0", "wiki/data-pg-1", "wiki/files"]],
 ])("a directory with %j may belong to %j", async (known, likelyClaims) => {
-  const found = await withLikelyClaims(objects, [{ ...DIRECTORY, ...known }]);
+  const found = await withLikelyPvcs(objects, [{ ...DIRECTORY, ...known }]);
   expect(found).toMatchObject([{ likelyClaims }]);
 });
 

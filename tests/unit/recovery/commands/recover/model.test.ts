@@ -3,8 +3,8 @@
  * model/siteRules.ts, model/claimRule.ts and model/appRules.ts. MODEL_HISTORIES sets their number.
  */
 import type { JudgedVm } from "../../../../../src/recovery/observation/namesakes/verdict";
-import type { PlannedClaim } from "../../../../../src/recovery/commands/recover/pvcFacts";
-import { planClaimsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
+import type { PlannedPvc } from "../../../../../src/recovery/commands/recover/pvcFacts";
+import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
 import { leaveOutAbandonedVms } from "../../../../../src/recovery/commands/recover/losses";
 import { listPlannedData } from "../../../../../src/recovery/commands/recover/plannedData";
 import { SOAK } from "../../../../selection";
@@ -19,7 +19,7 @@ const FIRST_SEED = Number(process.env["MODEL_SEED"] ?? 0) * 1_000_000;
 const HISTORIES = Number(process.env["MODEL_HISTORIES"] ?? (SOAK ? 20_000 : 1000));
 const REAL: Decisions = {
   survey: leaveOutAbandonedVms,
-  planClaims: planClaimsForRecovery,
+  planClaims: planPvcsForRecovery,
   planData: listPlannedData,
 };
 
@@ -55,7 +55,7 @@ test.each([
 
 /** Each mutation still names the data that it leaves, so only the strict rule can find it. */
 const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
-  planClaimsForRecovery(facts).map((one) => {
+  planPvcsForRecovery(facts).map((one) => {
     const all = facts.snapshots.get(one.claim) ?? [];
     const newest = all.findLast(({ receipt }) => receipt?.result === "complete");
     if (one.action !== "restore" || !newest || newest.time <= one.snapshot.time) return one;
@@ -75,7 +75,7 @@ const comparesTimes: Decisions["survey"] = (reading, choices) => {
 };
 
 const neverAdopts: Decisions["planClaims"] = (facts) =>
-  planClaimsForRecovery(facts).map((one): PlannedClaim => {
+  planPvcsForRecovery(facts).map((one): PlannedPvc => {
     if (one.action !== "adopt") return one;
     const directories = [...one.other.directories, { ...one, vm: one.node, isOwn: true }];
     const other = { ...one.other, directories };
@@ -86,7 +86,7 @@ const holdsOnlyDecided: Decisions["planData"] = (claims, facts) =>
   listPlannedData(claims, facts).filter(({ source }) => source.kind !== "undecided");
 
 const forgetsRecords: Decisions["planClaims"] = (facts) =>
-  planClaimsForRecovery({ ...facts, owed: [] });
+  planPvcsForRecovery({ ...facts, owed: [] });
 
 test.each<[string, Partial<Decisions>, string]>([
   [

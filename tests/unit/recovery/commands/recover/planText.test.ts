@@ -1,8 +1,8 @@
 /** Whole plans of `recover`, as the user reads them. */
-import type { ClaimSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
 import { withoutCommandMarks } from "../../../../../src/contract/commands";
-import type { ClaimFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
-import { planClaimsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
+import type { PvcFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
+import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
 import { listReleases } from "../../../../../src/recovery/commands/recover/observePvcs";
 import { formatRecoveryPlan } from "../../../../../src/recovery/commands/recover/planText";
 import { wrapForTerminal } from "../../../../../src/commands/terminal/wrap";
@@ -10,7 +10,7 @@ import { wrapForTerminal } from "../../../../../src/commands/terminal/wrap";
 const dayOf = (day: number) => Date.UTC(2027, 0, day);
 const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
 /** The PVC has got pvc-N on the day N. */
-const backup = (day: number, of: number, accepted = false): ClaimSnapshot => ({
+const backup = (day: number, of: number, accepted = false): PvcSnapshot => ({
   id: `day-${day}`,
   time: timeOf(day),
   receipt: { claim: "data", result: "complete", volume: `pvc-${of}`, since: timeOf(of), accepted },
@@ -33,10 +33,10 @@ const directory = (volume: string, pod?: string) => ({
   lastWrite: timeOf(9),
   ...(pod && { pod }),
 });
-const backups = (...all: ClaimSnapshot[]) => new Map([["shop/data", all]]);
+const backups = (...all: PvcSnapshot[]) => new Map([["shop/data", all]]);
 
-function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
-  const facts: ClaimFacts = {
+function planWith(changes: Partial<PvcFacts>, isCephLost = false) {
+  const facts: PvcFacts = {
     cluster: { state: "from backup", made: dayOf(2) },
     volumes: [bound("shop/data", "gone")],
     snapshots: backups(backup(2, 1)),
@@ -54,7 +54,7 @@ function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
     survey: { forgotten: [], hosts: [], members: [{}], recorded: {}, judged: [], choices: {} },
     losses: { newVms: [], unreplaced: [], reinstalled: [], isClusterLost: true },
     backup: { verified: { made: new Date(dayOf(2)) }, place: "on hv1" },
-    claims: planClaimsForRecovery(facts),
+    claims: planPvcsForRecovery(facts),
     facts,
     isCephLost,
     remarks: [],
@@ -62,7 +62,7 @@ function planWith(changes: Partial<ClaimFacts>, isCephLost = false) {
 }
 
 /** The lines after those of the cluster. */
-const claimLines = (changes: Partial<ClaimFacts>, isCephLost = false) =>
+const claimLines = (changes: Partial<PvcFacts>, isCephLost = false) =>
   withoutCommandMarks(planWith(changes, isCephLost)).split(
     /later changes are lost|\nIf you go on/,
   )[1];

@@ -1,9 +1,12 @@
 /** What `recover` plans for a claim. model.test.ts tries whole histories. */
-import type { ClaimFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
-import { planClaimsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
-import { describeClaimFate, describeUnusedData } from "../../../../../src/recovery/commands/recover/pvcText";
+import type { PvcFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
+import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
+import {
+  describePvcFate,
+  describeUnusedData,
+} from "../../../../../src/recovery/commands/recover/pvcText";
 import { refuseUnreadWorkers } from "../../../../../src/recovery/commands/recover/refusals";
-import type { BackupReceipt, ClaimSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { BackupReceipt, PvcSnapshot } from "../../../../../src/backups/clients/receipts";
 import type { DataSource } from "../../../../../src/pvcs/contract/owedData";
 import { recoveryRecord } from "../../../../../src/recovery/contract/recovery";
 import { listPlannedData } from "../../../../../src/recovery/commands/recover/plannedData";
@@ -13,12 +16,12 @@ const claim = "shop/db";
 const dayOf = (day: number) => Date.UTC(2027, 0, day);
 const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
 /** The claim has got pvc-N on the day N. */
-const backup = (day: number, of: number, more: Partial<BackupReceipt> = {}): ClaimSnapshot => ({
+const backup = (day: number, of: number, more: Partial<BackupReceipt> = {}): PvcSnapshot => ({
   id: `day-${day}`,
   time: timeOf(day),
   receipt: { claim: "db", result: "complete", volume: `pvc-${of}`, since: timeOf(of), ...more },
 });
-const backups = (...all: ClaimSnapshot[]) => ({ snapshots: new Map([[claim, all]]) });
+const backups = (...all: PvcSnapshot[]) => ({ snapshots: new Map([[claim, all]]) });
 const volume = (data: "present" | "gone" | "unknown", day = 1, more = {}) => ({
   volumes: [
     { name: `pvc-${day}`, claim, data, node: "kw1", since: dayOf(day), isChosen: false, ...more },
@@ -57,7 +60,7 @@ const UNNAMED = { volumes: [], ...backups(withoutReceipt(3, 5)) };
 const RESTORED = backups(backup(2, 1), backup(5, 4, { accepted: true }));
 const SPLIT = backups(backup(2, 1), backup(5, 4, { accepted: true }), backup(6, 1));
 
-const factsWith = (facts: Partial<ClaimFacts>): ClaimFacts => ({
+const factsWith = (facts: Partial<PvcFacts>): PvcFacts => ({
   ...volume("gone"),
   ...backups(backup(2, 1), backup(3, 1)),
   cluster: { state: "from backup", made: dayOf(2) },
@@ -72,7 +75,7 @@ const factsWith = (facts: Partial<ClaimFacts>): ClaimFacts => ({
   ...facts,
 });
 
-test.each<[string, Partial<ClaimFacts>, object]>([
+test.each<[string, Partial<PvcFacts>, object]>([
   ["is lost", {}, { action: "restore", snapshot: { id: "day-3" } }],
   ["has survived", volume("present"), { action: "keep", node: "kw1" }],
   ["was not read", volume("unknown"), { action: "unchecked" }],
@@ -277,13 +280,13 @@ test.each<[string, Partial<ClaimFacts>, object]>([
     { snapshot: { id: "day-3" } },
   ],
 ])("a claim that %s", (_, facts, expected) => {
-  expect(planClaimsForRecovery(factsWith(facts))).toMatchObject([expected]);
+  expect(planPvcsForRecovery(factsWith(facts))).toMatchObject([expected]);
 });
 
-function textOf(changes: Partial<ClaimFacts>) {
+function textOf(changes: Partial<PvcFacts>) {
   const facts = factsWith(changes);
-  const claims = planClaimsForRecovery(facts);
-  const rows = claims.map((one) => describeClaimFate(one, facts));
+  const claims = planPvcsForRecovery(facts);
+  const rows = claims.map((one) => describePvcFate(one, facts));
   return [...rows, ...describeUnusedData(claims, facts)].join("\n");
 }
 
@@ -299,7 +302,7 @@ test("a volume that has started empty during the recovery does not stay as it is
 
 const TWO_LINES = volume("present", 5);
 
-test.each<[string, Partial<ClaimFacts>, string[]]>([
+test.each<[string, Partial<PvcFacts>, string[]]>([
   ["is lost", {}, ["backup"]],
   ["has survived", volume("present"), []],
   ["has no data anywhere", YOUNG, []],
@@ -314,12 +317,12 @@ test.each<[string, Partial<ClaimFacts>, string[]]>([
   ],
 ])("the pods of a claim that %s wait as they must", (_, changes, kinds) => {
   const facts = factsWith(changes);
-  const planned = listPlannedData(planClaimsForRecovery(facts), facts);
+  const planned = listPlannedData(planPvcsForRecovery(facts), facts);
   expect(planned.map(({ source }) => source.kind)).toEqual(kinds);
 });
 
 describe("a claim that has got the volume of shop/old", () => {
-  const before: [string, ClaimSnapshot[]] = ["shop/old", [backup(2, 1)]];
+  const before: [string, PvcSnapshot[]] = ["shop/old", [backup(2, 1)]];
   const snapshots = new Map([
     before,
     [claim, [backup(5, 1, { since: timeOf(4), accepted: true })]],
@@ -327,7 +330,7 @@ describe("a claim that has got the volume of shop/old", () => {
 
   test("is the only one to get its directory", () => {
     const facts = { cluster: { state: "new" as const }, volumes: [], snapshots, ...onDisk(1) };
-    expect(planClaimsForRecovery(factsWith(facts))).toMatchObject([ADOPT, { action: "restore" }]);
+    expect(planPvcsForRecovery(factsWith(facts))).toMatchObject([ADOPT, { action: "restore" }]);
   });
 
   test("gets no backup in place of the volume that the cluster knows by the old name", () => {
@@ -359,7 +362,7 @@ test("a claim that Git may have deleted gets no promise", () => {
 test("a stopped worker that may have a claim's directory is refused", () => {
   const facts = factsWith({ volumes: [], unreadVms: ["kw1"] });
   const survey = { members: [{ name: "kw1", host: "hv1" }], judged: [] };
-  expect(() => refuseUnreadWorkers(survey, facts, planClaimsForRecovery(facts))).toThrow("kw1 may");
+  expect(() => refuseUnreadWorkers(survey, facts, planPvcsForRecovery(facts))).toThrow("kw1 may");
 });
 
 describe("a claim that the cluster has, and the tree does not state", () => {
@@ -367,7 +370,7 @@ describe("a claim that the cluster has, and the tree does not state", () => {
   const MAYBE_EMPTY = "has no backup; if an app still has it, it starts empty";
   const EMPTY = "has no backup, and starts empty";
 
-  test.each<[string, Partial<ClaimFacts>, string]>([
+  test.each<[string, Partial<PvcFacts>, string]>([
     ["in a restored cluster", {}, MAYBE_EMPTY],
     ["beside another release", { releases: [{ namespace: "shop", name: "web" }] }, MAYBE_EMPTY],
     [

@@ -1,6 +1,6 @@
 /** The backups of a renamed PVC go to its present name. */
 import { RENAMED_FROM } from "../../../../../src/pvcs/contract/renames";
-import { followRenamedClaims } from "../../../../../src/recovery/commands/recover/renamedPvcs";
+import { followRenamedPvcs } from "../../../../../src/recovery/commands/recover/renamedPvcs";
 
 const MONDAY = { id: "monday" };
 const TUESDAY = { id: "tuesday" };
@@ -16,7 +16,7 @@ function stated(apiVersion: string, kind: string, title: string, former?: string
 const STORE = stated("v1", "Namespace", "store", "shop");
 const follow = async (backups: object, objects: object[], known: string[] = []) =>
   Object.fromEntries(
-    await followRenamedClaims(new Map(Object.entries(backups)), objects, { stated: [], known }),
+    await followRenamedPvcs(new Map(Object.entries(backups)), objects, { stated: [], known }),
   );
 
 test.each([

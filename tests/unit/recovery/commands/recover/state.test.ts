@@ -1,5 +1,8 @@
 /** The repair of a state removes what is lost, and leaves no reference to it. */
-import { listUrnsBesideVms, withoutLostResources } from "../../../../../src/recovery/commands/recover/state";
+import {
+  listUrnsBesideVms,
+  withoutLostResources,
+} from "../../../../../src/recovery/commands/recover/state";
 
 const urnOf = (type: string, name: string) => `urn:pulumi:prod::site::${type}::${name}`;
 const resource = (type: string, name: string, more = {}) => ({

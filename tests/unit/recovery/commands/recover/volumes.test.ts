@@ -4,7 +4,7 @@ import { listPersistentVolumes } from "../../../../../src/clients/kube/volumes";
 import { isVolumeDataGone } from "../../../../../src/observation/apps";
 import { openWorkerDisks } from "../../../../../src/observation/workerDisks";
 import { interimName } from "../../../../../src/pvcs/commands/interim";
-import { planClaimsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
+import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
 import { describeUnusedData } from "../../../../../src/recovery/commands/recover/pvcText";
 import { surveyKnownVolumes } from "../../../../../src/recovery/commands/recover/observePvcs";
 import { MEMBERS, VOLUMES, clusterWith, onNodes, volume } from "../../../clients/apps/objects";
@@ -112,7 +112,7 @@ test.each([
     stated: [],
     snapshots: new Map(),
   };
-  const claims = planClaimsForRecovery(facts);
+  const claims = planPvcsForRecovery(facts);
   expect(claims).toMatchObject([{ action: "undecided" }]);
   const text = describeUnusedData(claims, facts).join("\n");
   expect(text.includes("one monitor is enough")).toBe(offersQuorum);

@@ -1,9 +1,12 @@
 /** The PVCs of one app in the plan of `recover`: their run, and their worker. */
-import type { ClaimSnapshot } from "../../../../../src/backups/clients/receipts";
-import type { ClaimFacts, WorkerRoom } from "../../../../../src/recovery/commands/recover/pvcFacts";
-import { planClaimsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
-import { describeClaimFate } from "../../../../../src/recovery/commands/recover/pvcText";
-import { judgeLocalClaims, observeWorkerRoom } from "../../../../../src/recovery/commands/recover/observeRoom";
+import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { PvcFacts, WorkerRoom } from "../../../../../src/recovery/commands/recover/pvcFacts";
+import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
+import { describePvcFate } from "../../../../../src/recovery/commands/recover/pvcText";
+import {
+  judgeLocalPvcs,
+  observeWorkerRoom,
+} from "../../../../../src/recovery/commands/recover/observeRoom";
 import { describeMomentsOfApps } from "../../../../../src/recovery/commands/recover/oneRun";
 import { askMember } from "../../../../../src/observation/workerDisks";
 
@@ -13,7 +16,7 @@ const GIB = 1024 ** 3;
 const timeOf = (day: number, second = 0) => new Date(Date.UTC(2027, 0, day, 0, 0, second)).toJSON();
 
 /** It has 2 GiB, and is of the run of that day. */
-function backup(name: string, day: number, more = {}): ClaimSnapshot {
+function backup(name: string, day: number, more = {}): PvcSnapshot {
   const time = timeOf(day);
   const run = { run: `run-${day}`, runTime: time, runPvcs: 2, attempt: `${day}`, node: "kw2" };
   return {
@@ -24,7 +27,7 @@ function backup(name: string, day: number, more = {}): ClaimSnapshot {
     receipt: { claim: name, result: "complete", volume: name, since: timeOf(1), ...run, ...more },
   };
 }
-const backups = (db: ClaimSnapshot[], files: ClaimSnapshot[]) => ({
+const backups = (db: PvcSnapshot[], files: PvcSnapshot[]) => ({
   snapshots: new Map([
     ["shop/db", db],
     ["shop/files", files],
@@ -45,8 +48,8 @@ const volume = (name: string, data: "gone" | "present", node?: string) => ({
   isChosen: false,
 });
 
-function plan(changes: Partial<ClaimFacts>) {
-  const facts: ClaimFacts = {
+function plan(changes: Partial<PvcFacts>) {
+  const facts: PvcFacts = {
     cluster: { state: "new" },
     volumes: [],
     ...backups([backup("db", 2)], [backup("files", 2)]),
@@ -60,13 +63,13 @@ function plan(changes: Partial<ClaimFacts>) {
     recovery: undefined,
     ...changes,
   };
-  const claims = planClaimsForRecovery(facts);
+  const claims = planPvcsForRecovery(facts);
   const restores = claims.filter((one) => one.action === "restore");
   return {
     ids: restores.map(({ snapshot }) => snapshot.id),
     nodes: restores.map(({ node }) => node),
     passedOver: claims.flatMap(({ other }) => other.snapshots.map(({ id }) => id)),
-    row: describeClaimFate(claims[0], facts),
+    row: describePvcFate(claims[0], facts),
     moments: describeMomentsOfApps(claims, facts),
   };
 }
@@ -214,6 +217,6 @@ test.each([
     ["shop/shared", "nfs"],
   ]);
   const site = { gitOps: { seeds: names.map((name) => ({ name })) } };
-  const isLocal = await judgeLocalClaims(site, [], classes);
+  const isLocal = await judgeLocalPvcs(site, [], classes);
   expect(["shop/of-chart", "shop/local", "shop/shared"].map(isLocal)).toEqual(expected);
 });

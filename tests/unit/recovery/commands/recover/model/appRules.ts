@@ -7,7 +7,7 @@
  * - Its lost claims get the backups of one run, if they have one. The plan names any other halves.
  */
 import { DAY_MS } from "../../../../../../src/base/wait";
-import { describeClaimFate } from "../../../../../../src/recovery/commands/recover/pvcText";
+import { describePvcFate } from "../../../../../../src/recovery/commands/recover/pvcText";
 import { describeMomentsOfApps } from "../../../../../../src/recovery/commands/recover/oneRun";
 import { findResult } from "./pvcRule";
 import type { Case } from "./pvcRule";
@@ -21,7 +21,7 @@ export const MIXES_RUNS = "gives an app the backups of two runs";
 /** `empty`: the claims that have just got an empty volume. */
 export function judgeStarts({ world, facts, claims }: Case, empty: readonly string[]): string[] {
   return claims.flatMap((one) => {
-    const fate = describeClaimFate(one, facts);
+    const fate = describePvcFate(one, facts);
     const isUnfilled = world.startedEmpty.has(world.cluster.bound.get(one.claim)?.name ?? "");
     const isKnown = facts.recovery?.unheld.includes(one.claim) === true;
     if (isUnfilled && isKnown && one.action === "keep") return RUNS_EMPTY;

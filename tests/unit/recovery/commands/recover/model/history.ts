@@ -45,7 +45,7 @@ export class History {
     const isOpen = world.openHosts.some(({ record }) => record);
     const events: [string, number, () => unknown][] = [
       ["write", 12, () => world.write(claim)],
-      ["claims backup", 4, () => world.backUpClaims()],
+      ["claims backup", 4, () => world.backUpPvcs()],
       ["backup of one app", 2, () => this.backUpApp(claim, dice.pick(ENDINGS))],
       ["backup", 3, () => world.backUpCluster()],
       ["add or delete", 2, () => this.addOrDeleteApp(claim)],
@@ -76,7 +76,7 @@ export class History {
   }
 
   private backUpApp(claim: string, ending: Ending) {
-    this.world.backUpClaims(this.world.vms, { claim, ending });
+    this.world.backUpPvcs(this.world.vms, { claim, ending });
   }
 
   private addOrDeleteApp(claim: string) {
@@ -157,7 +157,7 @@ export class History {
     const running = listVms(host).filter(({ stopped }) => stopped === undefined);
     const machines = Object.fromEntries(running.map((vm) => [vm.name, vm]));
     world.write(claim, machines);
-    if (host.isReachable) world.backUpClaims(machines);
+    if (host.isReachable) world.backUpPvcs(machines);
     if (dice.chance(0.5)) world.backUpCluster(machines);
   }
 
@@ -169,7 +169,7 @@ export class History {
     world.rehearsal = machines;
     this.report.counts.rehearsals++;
     this.letRehearsalRun(claim);
-    world.backUpClaims();
+    world.backUpPvcs();
     const uploaded = world.bucket.length;
     while (world.bucket.length === uploaded) world.backUpCluster();
   }
@@ -177,7 +177,7 @@ export class History {
   private letRehearsalRun(claim: string) {
     const { world } = this;
     world.write(claim, world.rehearsal);
-    world.backUpClaims(world.rehearsal);
+    world.backUpPvcs(world.rehearsal);
     world.backUpCluster(world.rehearsal);
   }
 

@@ -5,8 +5,14 @@
 import { pvcTitle } from "../../../../../../src/clients/kube/volumes";
 import { withoutCommandMarks } from "../../../../../../src/contract/commands";
 import type { PlannedData } from "../../../../../../src/recovery/contract/recovery";
-import type { ClaimFacts, PlannedClaim } from "../../../../../../src/recovery/commands/recover/pvcFacts";
-import { describeClaimFate, describeUnusedData } from "../../../../../../src/recovery/commands/recover/pvcText";
+import type {
+  PvcFacts,
+  PlannedPvc,
+} from "../../../../../../src/recovery/commands/recover/pvcFacts";
+import {
+  describePvcFate,
+  describeUnusedData,
+} from "../../../../../../src/recovery/commands/recover/pvcText";
 import type { Report } from "./recovery";
 import { REHEARSED } from "./rehearsal";
 import { namespaceOf } from "./world";
@@ -19,8 +25,8 @@ export const TAKES_REHEARSAL = "gives a claim the data of a rehearsal";
 
 export interface Case {
   world: World;
-  facts: ClaimFacts;
-  claims: PlannedClaim[];
+  facts: PvcFacts;
+  claims: PlannedPvc[];
   /** What takes effect. */
   due: PlannedData[];
 }
@@ -107,7 +113,7 @@ function lacksOtherHalf(id: string, claim: string, { world, facts, claims }: Cas
 }
 
 /** Without a receipt, such a snapshot looks like an old one of the volume that the cluster has. */
-function looksOld(id: string, claim: string, { cluster, snapshots }: ClaimFacts): boolean {
+function looksOld(id: string, claim: string, { cluster, snapshots }: PvcFacts): boolean {
   const snapshot = snapshots.get(claim)?.find((one) => one.id === id);
   if (snapshot === undefined || snapshot.receipt !== undefined) return false;
   return cluster.state === "from backup" && Date.parse(snapshot.time) <= cluster.made;
@@ -140,7 +146,7 @@ function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): 
 /** Whether the owner learns of the copy from the plan, and of the way to it. */
 function isNamed(claim: string, { id, node }: Copy, { facts, claims }: Case): boolean {
   const planned = claims.find((one) => one.claim === claim);
-  const fate = planned ? describeClaimFate(planned, facts) : "";
+  const fate = planned ? describePvcFate(planned, facts) : "";
   if (fate.includes("starts empty")) return false;
   const text = withoutCommandMarks(describeUnusedData(claims, facts).join("\n"));
   if (text.includes("Only the running cluster can tell")) return true;
@@ -168,7 +174,7 @@ interface Sighting {
  * The ID of the copy that the facts show as the claim's newest data. They do so if they leave no
  * doubt about its last volume, and about what is left of that.
  */
-function findShownCopy(claim: string, facts: ClaimFacts): string | undefined {
+function findShownCopy(claim: string, facts: PvcFacts): string | undefined {
   const bound = facts.volumes.find((one) => one.claim === claim);
   const volume = findShownVolume(claim, facts);
   // A claim that is owed data keeps its source. appRules.ts judges that.
@@ -188,7 +194,7 @@ function findShownCopy(claim: string, facts: ClaimFacts): string | undefined {
   return last?.id ?? (isBound ? bound.restoredFrom : undefined);
 }
 
-function findShownVolume(claim: string, facts: ClaimFacts): string | undefined {
+function findShownVolume(claim: string, facts: PvcFacts): string | undefined {
   const { cluster, recovery, stated } = facts;
   const bound = facts.volumes.find((one) => one.claim === claim);
   const snapshots = facts.snapshots.get(claim) ?? [];

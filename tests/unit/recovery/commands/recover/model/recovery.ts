@@ -1,6 +1,6 @@
 /**
- * Runs the decisions of `recover` in the order of recovery/commands/recover/plan.ts, has rules.ts judge
- * them, and takes the steps. The owner knows the truth, and follows what the texts say.
+ * Runs the decisions of `recover` in the order of recovery/commands/recover/plan.ts, has rules.ts
+ * judge them, and takes the steps. The owner knows the truth, and follows what the texts say.
  */
 import { withoutCommandMarks } from "../../../../../../src/contract/commands";
 import { pvcTitle } from "../../../../../../src/clients/kube/volumes";
@@ -13,9 +13,9 @@ import {
 } from "../../../../../../src/recovery/contract/vmMarks";
 import { chooseClusterLine } from "../../../../../../src/backups/commands/cluster/lines";
 import type {
-  ClaimFacts,
+  PvcFacts,
   ClusterKnowledge,
-  PlannedClaim,
+  PlannedPvc,
 } from "../../../../../../src/recovery/commands/recover/pvcFacts";
 import {
   findSiteLosses,
@@ -26,8 +26,15 @@ import {
   planVmMarks,
   requireReplaceableCluster,
 } from "../../../../../../src/recovery/commands/recover/losses";
-import type { SiteLosses, SiteReading, SiteSurvey } from "../../../../../../src/recovery/commands/recover/losses";
-import { hasLostMachines, vmsWithoutDisks } from "../../../../../../src/recovery/commands/recover/plan";
+import type {
+  SiteLosses,
+  SiteReading,
+  SiteSurvey,
+} from "../../../../../../src/recovery/commands/recover/losses";
+import {
+  hasLostMachines,
+  vmsWithoutDisks,
+} from "../../../../../../src/recovery/commands/recover/plan";
 import { toOpenRecovery } from "../../../../../../src/recovery/commands/recover/record";
 import { refuseUnreadWorkers } from "../../../../../../src/recovery/commands/recover/refusals";
 import { isAsRecorded } from "../../../../../../src/recovery/commands/recover/site";
@@ -52,8 +59,8 @@ import type { ClusterBackup, Host, VmName, World } from "./world";
 /** The decisions that the tests mutate. */
 export interface Decisions {
   survey(reading: SiteReading, choices: OwnerChoices): SiteSurvey;
-  planClaims(facts: ClaimFacts): PlannedClaim[];
-  planData(claims: PlannedClaim[], facts: ClaimFacts): PlannedData[];
+  planClaims(facts: PvcFacts): PlannedPvc[];
+  planData(claims: PlannedPvc[], facts: PvcFacts): PlannedData[];
 }
 
 export const newCounts = () => ({
@@ -328,7 +335,7 @@ export class Recovery {
     return cluster;
   }
 
-  private planClaims(plan: MachinePlan, known: Pick<ClaimFacts, "cluster" | "recovery">) {
+  private planClaims(plan: MachinePlan, known: Pick<PvcFacts, "cluster" | "recovery">) {
     for (let attempt = 0; attempt <= NODES.length; attempt++) {
       const facts = readClaims(this.view, known);
       const claims = this.decisions.planClaims(facts);
@@ -378,7 +385,7 @@ export class Recovery {
     }));
 
     // The timers of the workers do not wait for the restores.
-    if (dice.chance(0.2)) world.backUpClaims();
+    if (dice.chance(0.2)) world.backUpPvcs();
     const isInterrupted = dice.chance(0.2);
     this.markReplacedVms(isInterrupted);
     if (isEarlier) this.takeEarlierSteps(due, empty, isInterrupted);
@@ -386,11 +393,11 @@ export class Recovery {
     if (isInterrupted) return void report.log.push("  interrupted");
     for (const host of world.openHosts) host.record = undefined;
     if (dice.chance(0.9)) world.backUpCluster();
-    if (dice.chance(0.9)) world.backUpClaims();
+    if (dice.chance(0.9)) world.backUpPvcs();
     for (const { claim, id } of named) this.letOwnerChoose(claim, id);
   }
 
-  /** As `selectLostClaims` of recovery/commands/recover/pvcSteps.ts. */
+  /** As `selectLostPvcs` of recovery/commands/recover/pvcSteps.ts. */
   private isDue(planned: PlannedData, { state }: ClusterKnowledge) {
     const claim = pvcTitle(planned.claim);
     const wait = this.world.cluster.waits.get(claim);

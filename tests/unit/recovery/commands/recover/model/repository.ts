@@ -1,6 +1,6 @@
 /** The repository of the claims: what restic lists, and the truth about each snapshot of data. */
 import {
-  claimPathInSnapshot,
+  pvcPathInSnapshot,
   receiptPath,
   toSnapshotTags,
 } from "../../../../../../src/backups/clients/receipts";
@@ -55,7 +55,7 @@ export class Repository {
       ? { attempt: id + node, run: id, runTime: iso(run.time), runPvcs: String(run.count), node }
       : { attempt: String(time) };
     const fields = { ...ofRun, ...describeVolume(attempt) };
-    const path = claimPathInSnapshot(nameOf(attempt));
+    const path = pvcPathInSnapshot(nameOf(attempt));
     if (ending !== "failed") {
       const live = this.list(attempt, path, { ...fields, read: "live" });
       const last = reads > 1 ? this.list(attempt, path, { ...fields, read: "moment" }) : live;
@@ -69,7 +69,7 @@ export class Repository {
 
   /** `result`: undefined if it gets no receipt. */
   addK8upBackup(attempt: Attempt, result: Ending | undefined) {
-    this.note(attempt, this.list(attempt, claimPathInSnapshot(nameOf(attempt))), result);
+    this.note(attempt, this.list(attempt, pvcPathInSnapshot(nameOf(attempt))), result);
     if (result === undefined) return;
     const fields = { claim: nameOf(attempt), ...describeVolume(attempt), result };
     this.list(attempt, `/receipt?${new URLSearchParams(fields).toString()}`);

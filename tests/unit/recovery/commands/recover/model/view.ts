@@ -1,10 +1,13 @@
 /** What `recover` can read of the world, in the forms that its decisions take. */
 import { parseVmMarks } from "../../../../../../src/recovery/contract/vmMarks";
 import type { ClusterBackupName } from "../../../../../../src/backups/commands/cluster/lines";
-import { sortByClaim } from "../../../../../../src/backups/commands/cluster/search";
-import type { ClaimFacts } from "../../../../../../src/recovery/commands/recover/pvcFacts";
+import { sortByPvc } from "../../../../../../src/backups/commands/cluster/search";
+import type { PvcFacts } from "../../../../../../src/recovery/commands/recover/pvcFacts";
 import type { SurveyedHost } from "../../../../../../src/recovery/commands/recover/cluster/survey";
-import type { RecordedSite, SiteReading } from "../../../../../../src/recovery/commands/recover/losses";
+import type {
+  RecordedSite,
+  SiteReading,
+} from "../../../../../../src/recovery/commands/recover/losses";
 import type { SurveyedMember } from "../../../../../../src/recovery/provider/recover";
 import { NODES, UNSTATED, VMS, listVms } from "./world";
 import type { ClusterBackup, Host, State, Vm, VmName, World } from "./world";
@@ -113,8 +116,8 @@ export function listClusterBackups({ world, isBucketOpen }: View): ListedBackup[
 /** The world must have the VMs and the cluster that the recovery will continue. */
 export function readClaims(
   { world, isBucketOpen }: View,
-  known: Pick<ClaimFacts, "cluster" | "recovery">,
-): ClaimFacts {
+  known: Pick<PvcFacts, "cluster" | "recovery">,
+): PvcFacts {
   const isRead = known.cluster.state !== "not read";
   const waits = isRead ? [...world.cluster.waits] : [];
   const taken = waits.flatMap(([, { former }]) => former ?? []);
@@ -147,7 +150,7 @@ export function readClaims(
       })),
     unreadVms,
     stated: [...world.git.keys()].filter((claim) => claim !== UNSTATED),
-    snapshots: sortByClaim(isBucketOpen ? world.repository.listed : []),
+    snapshots: sortByPvc(isBucketOpen ? world.repository.listed : []),
     isBucketUnread: !isBucketOpen,
   };
 }

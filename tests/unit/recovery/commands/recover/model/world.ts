@@ -402,7 +402,7 @@ export class World {
   }
 
   /** One run. The backup of `odd.claim` ends in that way, and all others are complete. */
-  backUpClaims(machines: Machines = this.vms, odd?: { claim: string; ending: Ending }) {
+  backUpPvcs(machines: Machines = this.vms, odd?: { claim: string; ending: Ending }) {
     const cluster = this.clusterOf(machines);
     const all = CLAIMS.filter((claim) => claim !== WITHOUT_BACKUPS && cluster?.bound.has(claim));
     const isRecorded = !this.hasEarlierRelease;
