@@ -55,7 +55,7 @@ export const USAGE =
   "                with --baseline DIR;\n" +
   "                help: pulumi-microvm --help, compared with node -e 0;\n" +
   "                tree: the read of an unchanged commit (--sizes 100), compared with plain\n" +
-  "                files, or with --baseline DIR, a built checkout of another release;\n" +
+  "                files, or with --baseline DIR, a built checkout with src/;\n" +
   "                forecast: what Flux does with one changed file (--sizes 100 Kustomizations);\n" +
   "                evaluation: Nix for real systems, cold and after edits (--sizes 30), with\n" +
   "                --nixpkgs DIR --microvm DIR --k0s-nix DIR, checkouts of the inputs\n" +

@@ -104,7 +104,7 @@ test.each([
     require("./clients/ssh/connection").connectSsh("hv1", hop, config, wait)
       .then(() => console.log())`;
   const { child } = startProgram(process.execPath, ["-e", program], {
-    cwd: resolve(__dirname, "../../bin"),
+    cwd: resolve(__dirname, "../../bin/src"),
     env: { ...process.env, XDG_RUNTIME_DIR: runtime, SHELL: hangs ? "/bin/sh" : "/bin/false" },
     input: JSON.stringify(site({ privateKey: read("id") })),
   });

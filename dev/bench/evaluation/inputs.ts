@@ -4,7 +4,6 @@
  */
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { listNixFolders } from "../../../src/base/packageFiles";
 import { ownFlakeFiles } from "../../../src/commands/setup/init/pin";
 import { writeMissingFiles } from "../../../src/commands/setup/init/repository";
 import { attempt, run } from "../../support/command";
@@ -89,7 +88,7 @@ export function currentModules(directory: string): string {
 /** The flake at a commit of this checkout. False if a shallow clone lacks the commit. */
 export async function modulesAt(commit: string, directory: string): Promise<boolean> {
   const archive = `${directory}.tar`;
-  const paths = ["flake.nix", ...listNixFolders(), "templates"];
+  const paths = ["flake.nix", "nixos", "provider/scripts", "templates"];
   const made = await attempt(["git", "archive", "-o", archive, commit, ...paths], {
     cwd: checkout,
   });

@@ -1,5 +1,6 @@
 /**
  * `npm run record-release [-- CHECKOUT]`: records what the commit of a checkout offers and stores.
+ * That checkout must have the same layout as this one.
  * Default: this checkout. The program, the provider and the hosts all come from that checkout.
  */
 import { existsSync, readFileSync, rmSync } from "node:fs";

@@ -157,7 +157,7 @@ export class NewUser {
   private async copyCompiled(): Promise<void> {
     this.copySources();
     cpSync(join(checkout, "bin"), join(this.published, "bin"), { recursive: true });
-    for (const part of ["templates", "bin/cli", "bin/operations"])
+    for (const part of ["templates", "bin/src/cli", "bin/src/commands"])
       useLabCharts(join(this.published, part));
     // `npm pack` would compile the copy.
     const scripts = ["scripts.prepare", "scripts.prepack"];

@@ -105,7 +105,7 @@ soakTest("a preview has the whole plan, and runs nothing of our checkout", async
   });
   const processes = readdirSync(loads).map((name) => readFileSync(join(loads, name), "utf8"));
   // The lab has stand-ins of plugins that cannot be downloaded.
-  const ofUser = processes.filter((files) => !files.includes("/bin/lab/plugins/"));
+  const ofUser = processes.filter((files) => !files.includes("/bin/dev/lab/plugins/"));
   const loaded = ofUser.join("").trim().split("\n");
   const installed = join(user.directory, "node_modules", "pulumi-microvm", "bin");
   expect(loaded).toContain(join(user.directory, "index.js"));

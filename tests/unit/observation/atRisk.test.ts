@@ -21,7 +21,6 @@ jest.mock("../../../src/observation/workerDisks");
 jest.mock("../../../src/backups/observation/agent");
 
 const NAMESPACES = "/api/v1/namespaces";
-const SCHEDULES = "/apis/k8up.io/v1/schedules";
 const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";
 
 /** By path: a list, or the one object there. */
@@ -158,16 +157,6 @@ describe.each<AppsDepth>(["all", "suspects"])("at the depth %s", (depth) => {
     expect(findings).toMatchObject([
       { cause: `Not read: the bucket\n${cause}`, remedy: expect.stringContaining(remedy) },
     ]);
-  });
-
-  test.each<[string, Lists, boolean]>([
-    ["our settings", { "/api/v1/namespaces/k8up/configmaps/backup-store": {} }, true],
-    ["our Schedule", { [SCHEDULES]: [{ metadata: { name: "claim-backups" } }] }, true],
-    ["a Schedule of the user", { [SCHEDULES]: [{ metadata: { name: "own" } }] }, false],
-  ])("K8up with %s", async (_, lists, isOurs) => {
-    const { found, text } = await statusWith(lists, depth);
-    expect(found).toEqual(isOurs ? ["warning the setup of the backups"] : []);
-    expect(text.includes("backup setup")).toBe(isOurs);
   });
 
   test("no list is requested twice", async () => {

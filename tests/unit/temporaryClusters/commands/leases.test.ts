@@ -6,7 +6,7 @@ import {
   temporarySweepCommand,
 } from "../../../../src/temporaryClusters/commands/command";
 import { temporaryUpCommand } from "../../../../src/temporaryClusters/commands/command";
-import * as removal from "../../../../src/temporaryClusters/commands/remove";
+import { removeTemporaryCluster } from "../../../../src/temporaryClusters/commands/remove";
 import { TaggedStackBackend } from "../../../../src/commands/lock/backend";
 import { withOpenHosts } from "../../../../src/commands/stack/stackHosts";
 import { makeStdioTerminal } from "../../../../src/commands/terminal/terminal";
@@ -19,6 +19,7 @@ jest.mock("../../../../src/commands/lock/lock", () => ({
   },
 }));
 jest.mock("../../../../src/commands/stack/stackHosts");
+jest.mock("../../../../src/temporaryClusters/commands/remove");
 jest.mock("../../../../src/commands/stack/site", () => ({
   siteFile: () => ({ file: "dev.yaml" }),
   readWholeSite: () => ({ model: { copies: { count: 2, lifetimeSeconds: 60 } } }),
@@ -82,7 +83,7 @@ function leasedCopy(expires = FUTURE) {
       return Promise.resolve(found.map((host) => ({ ...OBJECTS, host, expires })));
     },
   };
-  jest.spyOn(removal, "removeTemporaryCluster").mockImplementation((_hosts, { stack }, names) => {
+  jest.mocked(removeTemporaryCluster).mockImplementation((_hosts, { stack }, names) => {
     steps.push(`erase ${stack}`);
     for (const name of names ?? ["hv1", "hv2"]) records.delete(name);
     return Promise.resolve([]);
