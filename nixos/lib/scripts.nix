@@ -4,10 +4,14 @@
 let
   root = ../../src;
   namesIn = directory: builtins.attrNames (builtins.readDir directory);
-  pathsIn = directory: map (name: directory + "/${name}") (namesIn directory);
+  isFolderIn = directory: name: (builtins.readDir directory).${name} == "directory";
+  foldersIn =
+    directory:
+    map (name: directory + "/${name}") (
+      builtins.filter (isFolderIn directory) (namesIn directory)
+    );
   # The provider has a folder of scripts, and so can each feature.
-  folders = builtins.filter builtins.pathExists (map (owner: owner + "/scripts") (pathsIn root));
-  isDirectory = path: (builtins.readDir (dirOf path)).${baseNameOf path} == "directory";
+  folders = builtins.filter builtins.pathExists (map (owner: owner + "/scripts") (foldersIn root));
   texts = builtins.listToAttrs (
     lib.concatMap (
       directory:
@@ -15,7 +19,7 @@ let
         name = lib.removeSuffix ".sh" file;
         value = builtins.readFile (directory + "/${file}");
       }) (builtins.filter (lib.hasSuffix ".sh") (namesIn directory))
-    ) (builtins.filter isDirectory (lib.concatMap pathsIn folders))
+    ) (lib.concatMap foldersIn folders)
   );
   mark = "# needs: ";
   needsOf =

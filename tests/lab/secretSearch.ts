@@ -109,7 +109,10 @@ export async function searchOperator(secrets: readonly string[]): Promise<string
     "umask 077; f=$(mktemp); cat > $f; " +
     'grep -raFlf $f "${PULUMI_BACKEND_URL#file://}" "$PULUMI_HOME" /nix/store .site 2>/dev/null; ' +
     'find "${TMPDIR:?}" -type f ! -path "$f" -exec grep -aFlf $f {} + 2>/dev/null; rm $f';
-  return (await lab(["exec", "sh", "-c", script], secrets.join("\n"))).text.trim();
+  const { text } = await lab(["exec", "sh", "-c", script], secrets.join("\n"));
+  // A scenario that takes this repository as a flake leaves its source, with the lab's keys.
+  const ofSource = /^\/nix\/store\/\w+-source\/((bin\/)?(dev\/)?lab|tests\/fixtures)\/.*$/gm;
+  return text.replace(ofSource, "").trim();
 }
 
 /**
