@@ -156,7 +156,10 @@ export async function listReleases(
     const { object } = await release.read();
     const { namespace, releaseName } = helmReleaseNames(release, object);
     const override = textAt(object, "spec", "values", "fullnameOverride");
-    return [releaseName, override].filter(Boolean).map((name) => ({ namespace, name }));
+    // Flux puts the target namespace before a default name, which many charts leave out.
+    const short = textAt(object, "spec", "releaseName") || release.name;
+    const names = [...new Set([releaseName, short, override])].filter(Boolean);
+    return names.map((name) => ({ namespace, name }));
   });
   return (await Promise.all(releases)).flat();
 }

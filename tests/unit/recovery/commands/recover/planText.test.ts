@@ -172,6 +172,7 @@ test("a release is known by the name and the namespace that its pods get", async
     { namespace: "flux-system", name: "a" },
     { namespace: "wiki", name: "docs" },
     { namespace: "shop", name: "shop-c" },
+    { namespace: "shop", name: "c" },
     { namespace: "shop", name: "db" },
   ]);
 });
