@@ -13,7 +13,7 @@ import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../src/backups/contract/b
 import { pulumiCommand } from "../../src/contract/commands";
 import { siteTraits } from "../../src/site/traits";
 import * as pulumi from "../sdk/pulumi";
-import { findK8upFiles } from "../../src/backups/site/tree";
+import { findK8upFiles } from "../../src/backups/gitops/k8up";
 import type { GitOpsModel } from "../../src/site/gitops/model";
 import type { GiteaAdminLogin } from "../../src/gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";

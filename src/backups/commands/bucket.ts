@@ -14,7 +14,7 @@ import {
 } from "../contract/backups";
 import { ownCommand } from "../../contract/commands";
 import { isRecoverable } from "../../contract/lifetime";
-import { findK8upFiles } from "../site/tree";
+import { findK8upFiles } from "../gitops/k8up";
 import type { SiteModel } from "../../site/model";
 import { stackRepository } from "../../site/stack";
 import { siteTraits } from "../../site/traits";

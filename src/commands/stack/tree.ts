@@ -18,7 +18,7 @@ import { findGitRoot } from "../../gitops/tree/artifact";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import type { FluxTree } from "../../gitops/tree/walk";
-import { findK8upFiles } from "../../backups/site/tree";
+import { findK8upFiles } from "../../backups/gitops/k8up";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { readStackConfig } from "../pulumi/config";

@@ -130,8 +130,8 @@ export async function listNewMakers(
 
 /** By convention, the PVCs of a chart have the name of its HelmRelease or release in their own. */
 export const isNamedAfterRelease = (release: JsonMap, claim: string): boolean =>
-  [kubeKey(release).name, releaseTarget(release).releaseName].some(
-    (name) => name !== undefined && `-${claim}-`.includes(`-${name}-`),
+  [kubeKey(release).name, releaseTarget(release).releaseName].some((name) =>
+    `-${claim}-`.includes(`-${name}-`),
   );
 
 /** The volumes that no PVC has. */

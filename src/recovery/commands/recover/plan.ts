@@ -17,7 +17,7 @@ import {
 } from "../../../backups/commands/cluster/search";
 import type { BackupSearch, OpenedClusterBackup } from "../../../backups/commands/cluster/search";
 import { stackSecrets } from "../../../commands/pulumi/config";
-import { findK8upFiles } from "../../../backups/site/tree";
+import { findK8upFiles } from "../../../backups/gitops/k8up";
 import { evaluateFlake } from "../../../commands/stack/site";
 import type { SiteAccess } from "../../../commands/stack/siteHosts";
 import type { StackState } from "../../../commands/stack/state";

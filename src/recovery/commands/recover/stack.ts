@@ -54,7 +54,8 @@ async function createIfMissing({ directory, stack }: StackFlags): Promise<boolea
   const settings = readStackSettings({ directory, stack });
   if (!settings.exists) {
     failUsage(
-      `the backend has no stack ${name}, and the repository has no ${relative(directory, settings.file)}`,
+      `the backend has no stack ${name}, and the repository has no ` +
+        relative(directory, settings.file),
       "Check the name of the stack, or get that file from Git.",
     );
   }

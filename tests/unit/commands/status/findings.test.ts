@@ -359,7 +359,7 @@ test("a worker that waits for its restart, and has never reported, is named", ()
   expect(statusOf(stack).text.match(/\w+(?= does not keep hostPaths)/g)).toEqual(["kw2"]);
 });
 
-test("a worker that has run for an hour without a report has a fault, unless it is imported", () => {
+test("a worker without a report for an hour has a fault, unless it is imported", () => {
   const stack = healthyStack();
   const since = (hours: number) => ({ readySince: Date.parse(hoursAgo(hours)) });
   stack.apps?.diskReports?.push(reportOf("kw1", since(0.5)), reportOf("kw2", since(2)));

@@ -62,7 +62,7 @@ test("the settings move to the site, and K8up leaves the tree", async () => {
   expect(git("status", "--porcelain")).toBe(" M README.md\n");
 });
 
-test("up, validate, recover and the reader of the bucket refuse the site with one remedy", async () => {
+test("up, validate, recover and the bucket's reader refuse it with one remedy", async () => {
   const { model } = loadStackSite({ file: place(SITE) });
   const remedy = expect.stringContaining("backup setup --no-deploy");
   await expect(readSiteGitOps(model.gitOps, model)).rejects.toMatchObject({ message: remedy });

@@ -81,7 +81,7 @@ test("a conflict keeps both sides, and is named until it is resolved", async () 
   expect(get(DESTROY)).toBe(merged);
 });
 
-test("if the package is already new, each difference is a conflict, and no edit is lost", async () => {
+test("with a new package, each difference is a conflict, and no edit is lost", async () => {
   put(RELEASED, template(DESTROY));
   const edited = `${oldDestroy().replace(/.*install-nix-action.*\n/, "")}          MINE: a\n`;
   put(DESTROY, edited);

@@ -280,7 +280,7 @@ describe("the cluster's backup", () => {
       all.sort((a, b) => b.name.localeCompare(a.name)),
       listKnownControllers(survey(one)),
     );
-  const offering = (...days: number[]) =>
+  const offering = (...days: number[]): unknown =>
     expect.objectContaining({
       remedy: expect.stringMatching(days.map((one) => `--backup ${backupOf(one)}`).join("[^]*")),
     });
