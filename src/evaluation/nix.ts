@@ -79,10 +79,12 @@ export async function prefetchFlake(
 
 /** The store path of an input, from its entry `locked` of a flake.lock. */
 export async function fetchLockedTree(run: RunShell, locked: object): Promise<string> {
-  const words = 'eval --raw --option lazy-trees false --expr "$MICROVM_EXPRESSION"';
+  // Some wrappers of Nix reject `--expr`.
+  const words = "eval --raw --option lazy-trees false --file -";
   const tree = `builtins.removeAttrs (${toNixExpression(locked)}) [ "dir" ]`;
   const environment = { MICROVM_EXPRESSION: `(builtins.fetchTree (${tree})).outPath` };
-  return (await run(`exec ${NIX} ${words}`, environment)).stdout.trim();
+  const command = `printf %s "$MICROVM_EXPRESSION" | ${NIX} ${words}`;
+  return (await run(command, environment)).stdout.trim();
 }
 
 /**
