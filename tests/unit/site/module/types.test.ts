@@ -17,7 +17,7 @@ const base = { flake: "..", hypervisors: { hv1, hv2: hv1 }, profiles: { node: { 
 const mistyped = { ...worker(1), volumes: { var: { size: "1GiB", mount: "/var" } } };
 declare const n: number, text: string, vm: VmDefinition, site: SiteDefinition;
 `;
-const FILE = join(checkout, "site/module/example.ts");
+const FILE = join(checkout, "src/site/module/example.ts");
 let source = "";
 const editor = ts.createLanguageService({
   getCompilationSettings: () => ({ strict: true, types: [], target: ts.ScriptTarget.ES2020 }),
