@@ -79,5 +79,6 @@ test("ESLint limits code, comments and strings in the product, the tests and .mj
     cwd: checkout,
     encoding: "utf8",
   });
-  expect(JSON.parse(printed)).toEqual(files.map(() => [2, { code: 100, ignoreUrls: true }]));
+  const limit = { code: 100, ignoreUrls: true, ignorePattern: "^import " };
+  expect(JSON.parse(printed)).toEqual(files.map(() => [2, limit]));
 });
