@@ -11,7 +11,7 @@ import type { FaultAndRemedy } from "../../contract/faults";
 export interface DeadEnd extends FaultAndRemedy {
   /** How long it must last. Kubernetes needs a moment to notice a repair. */
   graceMs: number;
-  /** What the container asks for in vain: `describeDemand`. */
+  /** The image or key that the container lacks, as `describeDemand` names it. */
   demand: string;
 }
 

@@ -99,7 +99,7 @@ async function judgeSite({ site, ending, apps, known }: AwaitedSite): Promise<Ex
     isLeftover(one)
       ? !failed.includes(one.object)
       : one.topic !== "app" || !looksAtApps(site, ending);
-  // The fault of Flux names the Kustomization for which the wait was in vain.
+  // The fault of Flux names the Kustomization that has not become ready.
   const isExplained = ({ topic, object }: StackFinding): boolean =>
     topic === "app" &&
     ofSite.some((one) => one.topic === "health" && one.what.includes(`: ${object} `));

@@ -14,7 +14,7 @@ import { REPEAT_UPGRADE, listChangedFiles, runUpgradeTool } from "./programs";
 
 const INPUT = /^[^#\n]*(?<![\w-])pulumi-microvm/;
 const URL_KEY = /(?:\.|\s*=\s*\{[^{}]*?(?<![\w.-]))url\s*=\s*/;
-/** The quoted address in `pulumi-microvm.url = "…"`, or in `pulumi-microvm = { url = "…"; }`. */
+/** The address in `pulumi-microvm.url = "…"`, or in `pulumi-microvm = { url = "…"; }`. */
 const ADDRESS = new RegExp(`(?<=${INPUT.source}${URL_KEY.source})"[^"\\n]*"`, "m");
 const OF_COPY = `path:./${VENDOR_DIRECTORY}`;
 

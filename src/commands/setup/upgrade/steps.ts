@@ -26,7 +26,7 @@ import type { FlakeInputPlan } from "./flake";
 import { listOwnHostPins } from "./hostPins";
 import { parseOwnLockEntry } from "./release";
 
-/** The release before the steps below. Whoever comes from an older one also needs the changelog. */
+/** The steps below lead from this release. Users of an older one also need the changelog. */
 const LAST_RELEASE = "0.18.0";
 const CHANGELOG = "node_modules/pulumi-microvm/CHANGELOG.md";
 const MAX_FILES = 4;
