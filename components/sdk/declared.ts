@@ -17,6 +17,12 @@ export function noteResource(type: string, name: string, opts: pulumi.ResourceOp
   }
 }
 
+/** Also notes the resources of other providers, from now on. */
+export function noteFurtherResources(): void {
+  if (pulumi.getStackResource() === undefined) return;
+  pulumi.registerStackTransformation(({ type, name, opts }) => void noteResource(type, name, opts));
+}
+
 export function isResourceDeclared(urn: string): boolean {
   const { type, name } = parseUrn(urn);
   return declared.names.has(`${type} ${name}`);

@@ -4,7 +4,7 @@ import type { InvokeResponse } from "@pulumi/pulumi/proto/provider_pb";
 import type * as messages from "@pulumi/pulumi/proto/resource_pb";
 import type * as structs from "google-protobuf/google/protobuf/struct_pb";
 import { z } from "zod";
-import { isUserResourceUrn } from "../../src/base/urn";
+import { isUserResourceUrn, parseUrn } from "../../src/base/urn";
 import { SECRET_SIGNATURE, WIRE_SIG_KEY } from "../../src/base/wire";
 import { errorText } from "../../src/contract/errors";
 import { isJsonMap } from "../../src/contract/json";
@@ -99,6 +99,26 @@ export function lastOutputsOfOwnObjects(): Promise<JsonMap[]> {
     Object.entries(all).flatMap(([urn, resource]) => (isUserResourceUrn(urn) ? [] : [resource])),
   );
   return lastOutputsOfType("kubernetes:", own);
+}
+
+/** The plain outputs of the resources of the plugin `kubernetes`, by URN. */
+export type StoredObjects = ReadonlyMap<string, JsonMap>;
+
+/** As this run has found them. Undefined if the engine does not list the resources. */
+export const lastStoredObjects = (): Promise<StoredObjects | undefined> =>
+  resourcesByUrn().then(selectObjects, () => undefined);
+
+/** The same after the steps of this run so far, because the engine saves the state after each. */
+export const readStoredObjects = (): Promise<StoredObjects | undefined> =>
+  readResources().then(selectObjects, () => undefined);
+
+function selectObjects(resources: Record<string, unknown>): StoredObjects {
+  const objects = new Map<string, JsonMap>();
+  for (const [urn, resource] of Object.entries(resources)) {
+    if (!isJsonMap(resource) || !parseUrn(urn).type.startsWith("kubernetes:")) continue;
+    objects.set(urn, unwrapPulumiSecrets(resource["outputs"]));
+  }
+  return objects;
 }
 
 /**

@@ -10,7 +10,7 @@ export { Config } from "@pulumi/pulumi/config";
 export { getOrganization, getProject, getRootDirectory, getStack } from "@pulumi/pulumi/metadata";
 export { allConfig } from "@pulumi/pulumi/runtime/config";
 export { getMonitor, isDryRun } from "@pulumi/pulumi/runtime/settings";
-export { getStackResource } from "@pulumi/pulumi/runtime/stack";
+export { getStackResource, registerStackTransformation } from "@pulumi/pulumi/runtime/stack";
 export { StackReference } from "@pulumi/pulumi/stackReference";
 export {
   all,

@@ -7,6 +7,21 @@ import { fluxPlanSchema } from "./fluxPlan";
 
 export const JUDGE_RUN_TOKEN = "microvm:index:judgeRun";
 
+const runStepSchema = z.object({
+  op: z.enum(["create", "update", "replace", "delete"]),
+  urn: z.string(),
+  /** Those from before the step, or else those of the creation. */
+  inputs: z.unknown(),
+});
+/** What a run does to one resource. */
+export type RunStep = z.infer<typeof runStepSchema>;
+
+/** The properties that say where a Kubernetes object or a release is. */
+export const objectPlaceSchema = z.object({
+  namespace: z.string().optional(),
+  metadata: z.object({ name: z.string(), namespace: z.string().optional() }).optional(),
+});
+
 export const judgeRequestSchema = z.discriminatedUnion("step", [
   /** Before any change. */
   z.object({
@@ -14,18 +29,25 @@ export const judgeRequestSchema = z.discriminatedUnion("step", [
     urn: z.string(),
     /** False only if the state certainly has no cluster. */
     isFounded: z.boolean(),
-    /** The program has objects of its own in the cluster, whose changes we do not see. */
-    hasOwnObjects: z.boolean().default(false),
     caFingerprint: z.string().optional(),
   }),
   /** Before Flux gets a commit, a variable or a path. */
   z.object({ step: z.literal("flux"), plan: fluxPlanSchema }),
-  /** After all creations and updates. */
-  z.object({ step: z.literal("end") }),
+  /** Asks for `hasBaseline`. */
+  z.object({ step: z.literal("progress") }),
+  /** After all creations and updates. The steps are those of the plugin `kubernetes`. */
+  z.object({
+    step: z.literal("end"),
+    done: z.array(runStepSchema).default([]),
+    /** The engine makes these only after the verdict. */
+    deletions: z.array(runStepSchema).default([]),
+  }),
 ]);
 export type JudgeRequest = z.infer<typeof judgeRequestSchema>;
 
 export const judgeResponseSchema = z.object({
+  /** The run has changed something, so its end is judged. */
+  hasBaseline: z.boolean().optional(),
   /** Why the run fails, from `exportMarkedText`. */
   failure: z.array(z.string()).optional(),
 });

@@ -1,9 +1,68 @@
 /** Tells what a run is meant to do to the apps and the PVCs. Pure. */
 import { MASKED_SECRET } from "../../base/secretMask";
+import { isUserResourceUrn, parseUrn } from "../../base/urn";
 import type { ChangedObjects } from "../../clients/apps/changed";
 import type { FluxPlan } from "../../contract/fluxPlan";
+import { objectPlaceSchema } from "../../contract/runJudge";
+import type { RunStep } from "../../contract/runJudge";
+import { giteaPvcOfSeed } from "../../pvcs/observation/giteaSeed";
+import type { PlannedEffects } from "./compare";
 
-export const TYPES_THAT_REMOVE_APPS = ["Seed", "GitSeed", "FluxHandOver", "K0sCluster"] as const;
+const TYPES_THAT_REMOVE_APPS = ["Seed", "GitSeed", "FluxHandOver", "K0sCluster"].map(
+  (type) => `microvm:index:${type}`,
+);
+
+export interface RunFacts {
+  steps: readonly RunStep[];
+  flux: FluxPlan | undefined;
+  /** The Terminating PVCs whose loss the user has confirmed. Plain `up` refuses such a loss. */
+  confirmedLosses?: readonly { name: string }[] | undefined;
+}
+
+/** Which losses of apps and PVCs the run explains. Both kinds of `up` decide that here. */
+export function listPlannedRemovals({
+  steps,
+  flux,
+  confirmedLosses = [],
+}: RunFacts): Required<Pick<PlannedEffects, "mayRemoveApps" | "isClaimChangePlanned">> {
+  return {
+    mayRemoveApps: flux !== undefined || steps.some(mayRemoveApp),
+    isClaimChangePlanned: (pvc) =>
+      isPvcInFluxPlan(flux, pvc) ||
+      confirmedLosses.some(({ name }) => matchesMaskedText(name, pvc)) ||
+      steps.some((step) => mayRenewGiteaPvc(step, pvc) || removesOwnerOfPvc(step, pvc)),
+  };
+}
+
+/** No step names the apps that a chart or an operator removes because of it. */
+function mayRemoveApp({ op, urn }: RunStep): boolean {
+  const { type } = parseUrn(urn);
+  return type.startsWith("kubernetes:") ? op !== "create" : TYPES_THAT_REMOVE_APPS.includes(type);
+}
+
+/** A change of Gitea's seed gives it a new volume, if its own is lost or on another node. */
+const mayRenewGiteaPvc = ({ urn, inputs }: RunStep, pvc: string): boolean =>
+  giteaPvcOfSeed(urn, inputs) === pvc;
+
+/** A step names the add-on or the program's object that it removes, but not the PVCs inside. */
+function removesOwnerOfPvc({ op, urn, inputs }: RunStep, pvc: string): boolean {
+  if (op !== "delete" && op !== "replace") return false;
+  const { namespace, metadata } = objectPlaceSchema.safeParse(inputs).data ?? {};
+  const place = namespace ?? metadata?.namespace ?? "default";
+  switch (parseUrn(urn).type.split(":").at(-1)) {
+    case "PersistentVolumeClaim":
+      return pvc === `${place}/${metadata?.name ?? ""}`;
+    case "Namespace":
+      // Ours stay in the cluster when they leave the state.
+      return isUserResourceUrn(urn) && pvc.startsWith(`${metadata?.name ?? ""}/`);
+    case "Seed":
+    case "Release":
+    case "StatefulSet":
+      return pvc.startsWith(`${place}/`);
+    default:
+      return false;
+  }
+}
 
 /** What the run makes Flux change. `hasCommit`: it pushes one. */
 export function listObjectsOfFluxPlan(
@@ -22,7 +81,7 @@ export function listObjectsOfFluxPlan(
 }
 
 /** Whether Flux deletes, releases or renames the PVC NAMESPACE/NAME. */
-export function isPvcInFluxPlan(flux: FluxPlan | undefined, claim: string): boolean {
+function isPvcInFluxPlan(flux: FluxPlan | undefined, claim: string): boolean {
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");
@@ -34,7 +93,7 @@ export function isPvcInFluxPlan(flux: FluxPlan | undefined, claim: string): bool
 }
 
 /** A plan hides the secret parts of a name. */
-export function matchesMaskedText(masked: string, text: string): boolean {
+function matchesMaskedText(masked: string, text: string): boolean {
   const [start = "", ...rest] = masked.split(MASKED_SECRET);
   const end = rest.at(-1);
   return end === undefined ? text === start : text.startsWith(start) && text.endsWith(end);

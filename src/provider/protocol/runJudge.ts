@@ -19,21 +19,16 @@ import { parsePod } from "../../clients/kube/objects";
 import { listPersistentVolumes } from "../../clients/kube/volumes";
 import { exportMarkedText, ownCommand } from "../../contract/commands";
 import type { FluxPlan } from "../../contract/fluxPlan";
-import { giteaPvcOfSeed } from "../../pvcs/observation/giteaSeed";
 import { isWorker } from "../../contract/names";
 import { capList } from "../../contract/plural";
 import { judgeRequestSchema } from "../../contract/runJudge";
-import type { JudgeRequest, JudgeResponse } from "../../contract/runJudge";
+import type { JudgeRequest, JudgeResponse, RunStep } from "../../contract/runJudge";
 import { SiteConnections } from "../../observation/connections";
 import { repeatAfterErrors } from "../../observation/judge/apps";
 import { readBaseline } from "../../observation/judge/baseline";
 import type { Baseline } from "../../observation/judge/baseline";
 import type { PlannedEffects } from "../../observation/judge/compare";
-import {
-  TYPES_THAT_REMOVE_APPS,
-  isPvcInFluxPlan,
-  listObjectsOfFluxPlan,
-} from "../../observation/judge/effects";
+import { listObjectsOfFluxPlan, listPlannedRemovals } from "../../observation/judge/effects";
 import type { RunFinding } from "../../observation/judge/finding";
 import { judgeRun } from "../../observation/judge/judge";
 import { EMPTY_SNAPSHOT } from "../../observation/judge/snapshot";
@@ -45,6 +40,10 @@ const NAMED_FINDINGS = 10;
 
 type Beginning = Extract<JudgeRequest, { step: "begin" }>;
 
+export interface ProviderStep extends RunStep {
+  inputs: WireMap;
+}
+
 const member = z.object({ name: z.string(), hostName: z.string().optional() });
 
 const typeIn = (urn: string): string => parseUrn(urn).type.split(":").at(-1) ?? "";
@@ -54,8 +53,9 @@ export class RunJudge {
   private site: Beginning | undefined;
   private baseline: Promise<Baseline> | undefined;
   private flux: FluxPlan | undefined;
-  private readonly changedTypes = new Set<string>();
-  private giteaClaim: string | undefined;
+  private readonly steps: RunStep[] = [];
+  /** The plugin `kubernetes` makes them after the end of the program, as we make ours. */
+  private objectDeletions: readonly RunStep[] = [];
   /** The names of the nodes that this run removes. */
   private readonly leaving: string[] = [];
   private hasDeleted = false;
@@ -82,7 +82,11 @@ export class RunJudge {
         this.flux = request.plan;
         await this.takeBaseline();
         return {};
+      case "progress":
+        return { hasBaseline: this.baseline !== undefined };
       case "end":
+        this.steps.push(...request.done);
+        this.objectDeletions = request.deletions;
         return this.requireNoWorse().then(
           () => ({}),
           (error: unknown) => ({ failure: exportMarkedText(errorText(error)) }),
@@ -90,10 +94,9 @@ export class RunJudge {
     }
   }
 
-  /** Runs a creation or an update. */
-  async change<T>(urn: string, inputs: WireMap, work: () => Promise<T>): Promise<T> {
-    this.changedTypes.add(typeIn(urn));
-    this.giteaClaim ??= giteaPvcOfSeed(urn, revealSecrets(inputs));
+  /** Runs a step, after the baseline is read. */
+  async change<T>(step: ProviderStep, work: () => Promise<T>): Promise<T> {
+    this.note(step);
     await this.takeBaseline();
     return work().catch((error: unknown) => {
       this.hasFailed = true;
@@ -105,10 +108,18 @@ export class RunJudge {
   async remove(urn: string, inputs: WireMap, work: () => Promise<void>): Promise<void> {
     const node = typeIn(urn) === "K0sNode" && member.safeParse(revealSecrets(inputs)).data;
     this.hasDeleted = true;
-    if (!node) return work();
+    const step: ProviderStep = { op: "delete", urn, inputs };
+    if (!node) {
+      this.note(step);
+      return work();
+    }
     this.leaving.push(node.hostName ?? node.name);
-    await this.change(urn, inputs, work);
+    await this.change(step, work);
     await this.requireNoWorse(urn);
+  }
+
+  private note({ op, urn, inputs }: ProviderStep): void {
+    if (this.site !== undefined) this.steps.push({ op, urn, inputs: revealSecrets(inputs) });
   }
 
   private async takeBaseline(): Promise<void> {
@@ -156,18 +167,18 @@ export class RunJudge {
   }
 
   private async listEffects(before: Baseline): Promise<PlannedEffects> {
-    const { flux, changedTypes, giteaClaim } = this;
-    // The plugin `kubernetes` may remove an app or a PVC on purpose, and does not tell us.
-    const mayRemove = this.hasDeleted || this.site?.hasOwnObjects === true;
+    const { flux } = this;
+    const downWithNode = await repeatAfterErrors(
+      () => this.listStoppedApps(before),
+      0,
+      this.signal,
+    );
+    const steps = [...this.steps, ...(this.hasDeleted ? this.objectDeletions : [])];
+    const hasCommit = steps.some(({ urn }) => typeIn(urn) === "GitSeed");
     return {
-      changed: listObjectsOfFluxPlan(flux, changedTypes.has("GitSeed")),
-      mayRemoveApps:
-        mayRemove ||
-        flux !== undefined ||
-        TYPES_THAT_REMOVE_APPS.some((type) => changedTypes.has(type)),
-      downWithNode: await repeatAfterErrors(() => this.listStoppedApps(before), 0, this.signal),
-      isClaimChangePlanned: (claim) =>
-        mayRemove || claim === giteaClaim || isPvcInFluxPlan(flux, claim),
+      changed: listObjectsOfFluxPlan(flux, hasCommit),
+      downWithNode,
+      ...listPlannedRemovals({ steps, flux }),
     };
   }
 

@@ -30,6 +30,7 @@ import { removePluginKubeconfigs } from "./pluginKubeconfigs";
 import type { RegisteredResources } from "./registeredResources";
 import { RESOURCES_BY_TOKEN } from "../resources";
 import { RunJudge } from "./runJudge";
+import type { ProviderStep } from "./runJudge";
 import { pulumiPackageSchema } from "./schema";
 import { faultsWithSiteKeys } from "./siteResources";
 import { UnreadResources } from "./unreadResources";
@@ -181,7 +182,7 @@ export class ProviderServer {
     const resource = resourceOf(message.getUrn());
     const context = this.context(message, resource, message.getPreview());
     const news = properties("properties") ?? {};
-    const made = await this.judged(message, news, () =>
+    const made = await this.judged(message, { op: "create", inputs: news }, () =>
       resource.create(context, news, message.getPreview()),
     );
     const response = new pb.CreateResponse();
@@ -216,7 +217,8 @@ export class ProviderServer {
     const news = newsOf(request);
     const update = () => resource.update(context, before, news, message.getPreview());
     try {
-      return messages.encodeUpdateResponse(await this.judged(message, news, update));
+      const made = await this.judged(message, { op: "update", inputs: before.inputs }, update);
+      return messages.encodeUpdateResponse(made);
     } catch (error) {
       if (!(error instanceof InitFailed)) throw error;
       throw new InitFailed(message.getId(), error.properties, error.inputs, error.reasons);
@@ -251,11 +253,11 @@ export class ProviderServer {
   /** Runs a creation or an update, after the judge has seen the site as it was. */
   private judged<T>(
     request: { getUrn(): string; getPreview(): boolean },
-    inputs: WireMap,
+    step: Omit<ProviderStep, "urn">,
     work: () => Promise<T>,
   ): Promise<T> {
     if (this.judge === undefined || request.getPreview()) return work();
-    return this.judge.change(request.getUrn(), inputs, work);
+    return this.judge.change({ ...step, urn: request.getUrn() }, work);
   }
 
   private async invoke({ message, properties }: messages.GrpcInvokeRequest): Promise<Buffer> {

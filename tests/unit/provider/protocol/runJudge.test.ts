@@ -4,6 +4,7 @@ import { localConfigSchema } from "../../../../src/base/configSchema";
 import { silentLog } from "../../../../src/base/log";
 import { revealSecrets } from "../../../../src/base/wire";
 import { ClusterClient } from "../../../../src/clients/k0s/access";
+import { listPlannedEffects } from "../../../../src/commands/deploy/effects";
 import { importMarkedText } from "../../../../src/contract/commands";
 import { judgeResponseSchema } from "../../../../src/contract/runJudge";
 import { HostPool } from "../../../../src/provider/lifecycle/pool";
@@ -11,6 +12,7 @@ import { RunJudge } from "../../../../src/provider/protocol/runJudge";
 import { DEPLOYMENTS, PODS, READY, pod, workload } from "../../clients/apps/objects";
 import { WAITING, waitingPod, webWithImage } from "../../clients/apps/stuckPods";
 import { CLAIMS, WEB_APP, healthySite } from "../../commands/ending/site";
+import { logOf } from "../../commands/plan/eventLog";
 
 let site: ReturnType<typeof healthySite>;
 beforeEach(() => {
@@ -24,7 +26,7 @@ afterEach(() => {
 
 const urnOf = (type: string) => `urn:pulumi:prod::site::microvm:index:${type}::x`;
 
-async function beginRun(workers: object = {}, hasOwnObjects = false) {
+async function beginRun(workers: object = {}) {
   const members = { kc1: { host: "hv1", role: "controller" }, ...workers };
   const local = localConfigSchema.parse({ hosts: {}, agent: false });
   const pool = new HostPool({ ...local, cluster: { name: "prod", members } });
@@ -35,16 +37,18 @@ async function beginRun(workers: object = {}, hasOwnObjects = false) {
     const { failure } = judgeResponseSchema.parse(JSON.parse(z.string().parse(answer)));
     return failure && importMarkedText(failure);
   };
-  await ask({ step: "begin", urn: urnOf("Site"), isFounded: true, hasOwnObjects });
+  await ask({ step: "begin", urn: urnOf("Site"), isFounded: true });
   return {
     judge,
     ask,
     warning,
     change: (work: () => void) =>
-      judge.change(urnOf("MicroVm"), {}, () => Promise.resolve().then(work)),
+      judge.change({ op: "update", urn: urnOf("MicroVm"), inputs: {} }, () =>
+        Promise.resolve().then(work),
+      ),
     /** `seconds`: how long the verdict may take on the fake clock. */
-    async end(seconds = 310) {
-      const verdict = ask({ step: "end" });
+    async end(seconds = 310, steps: object = {}) {
+      const verdict = ask({ step: "end", ...steps });
       await jest.advanceTimersByTimeAsync(seconds * 1000);
       return Promise.race([verdict, Promise.resolve("still waiting")]);
     },
@@ -120,10 +124,73 @@ test("a new variable of Flux is judged, although no resource of ours changes", a
   expect(failure).not.toContain("shop/data");
 });
 
-test("a program with objects of its own may remove an app and its PVC", async () => {
-  const run = await beginRun({}, true);
-  await run.change(() => [DEPLOYMENTS, PODS, CLAIMS].forEach((path) => site.list(path)));
-  expect(await run.end(0)).toBeUndefined();
+const loseApp = () => [DEPLOYMENTS, PODS].forEach((path) => site.list(path));
+const objectStep = (op: string, kind: string, name: string) => ({
+  op,
+  urn: `urn:pulumi:prod::site::kubernetes:core/v1:${kind}::${name}`,
+  inputs: { metadata: { name, namespace: "shop" } },
+});
+
+/** Whether our `up` fails, if its plan has this step. */
+async function failsOwnUp(step: { op: string; urn: string; inputs: object }, loss: () => void) {
+  const { op, urn, inputs } = step;
+  const events = logOf({ resourcePreEvent: { metadata: { op, urn, old: { urn, inputs } } } });
+  const planned = listPlannedEffects({ model: { machines: [], changes: [] }, events });
+  const { code } = await site.around(loss, { planned });
+  site = healthySite();
+  return code === 5;
+}
+
+test.each([
+  ["update", "ConfigMap", "data", loseClaim, true],
+  ["replace", "PersistentVolumeClaim", "other", loseClaim, true],
+  ["replace", "PersistentVolumeClaim", "data", loseClaim, false],
+  ["create", "ConfigMap", "web", loseApp, true],
+  ["update", "Release", "web", loseApp, false],
+])("GUARD: both agree on a loss beside the %s of a user's %s %s", async (...row) => {
+  const [op, kind, name, loss, fails] = row;
+  const step = objectStep(op, kind, name);
+  expect(await failsOwnUp(step, loss)).toBe(fails);
+  const run = await beginRun();
+  await run.change(loss);
+  const failure = await run.end(310, { done: [step] });
+  expect(failure).toEqual(fails ? expect.stringContaining("site worse") : undefined);
+});
+
+/** Removes a member, with this loss. Returns the message of the failure. */
+async function removeMember(judge: RunJudge, loss: () => void): Promise<string | undefined> {
+  const work = () => Promise.resolve().then(loss);
+  const removal = judge.remove(urnOf("K0sNode"), { name: "kw2" }, work);
+  const failure = removal.then(nothing, String);
+  await jest.advanceTimersByTimeAsync(310_000);
+  return failure;
+}
+
+test.each([
+  ["Volume", { name: "data" }, loseClaim, true],
+  ["NixClosure", {}, loseApp, true],
+  ["Seed", { namespace: "git" }, loseClaim, true],
+  ["Seed", { namespace: "shop" }, loseClaim, false],
+])("GUARD: both agree on a loss beside the deletion of a %s %j", async (...row) => {
+  const [type, inputs, loss, fails] = row;
+  expect(await failsOwnUp({ op: "delete", urn: urnOf(type), inputs }, loss)).toBe(fails);
+  const { judge } = await beginRun();
+  await judge.remove(urnOf(type), inputs, () => Promise.resolve());
+  const failure = await removeMember(judge, loss);
+  expect(failure).toEqual(fails ? expect.stringContaining("site worse") : undefined);
+});
+
+test("the deletion of a user's PVC excuses its loss only once the engine deletes", async () => {
+  const deletions = [objectStep("delete", "PersistentVolumeClaim", "data")];
+  const early = await beginRun();
+  await early.change(loseClaim);
+  expect(await early.end(0, { deletions })).toContain("The PVC shop/data has no volume");
+
+  site = healthySite();
+  const run = await beginRun();
+  await run.change(nothing);
+  expect(await run.end(0, { deletions })).toBeUndefined();
+  expect(await removeMember(run.judge, loseClaim)).toBeUndefined();
 });
 
 test("an app that cannot leave a stopped worker is no failure", async () => {
@@ -137,10 +204,5 @@ test("an app that cannot leave a stopped worker is no failure", async () => {
 
 test("the removal of a member, which follows the end of the program, is judged too", async () => {
   const { judge } = await beginRun();
-  const removal = judge.remove(urnOf("K0sNode"), { name: "kw2" }, () =>
-    Promise.resolve().then(losePod),
-  );
-  const failed = expect(removal).rejects.toThrow(/site worse:\n {2}Deployment shop\/web/);
-  await jest.advanceTimersByTimeAsync(310_000);
-  await failed;
+  expect(await removeMember(judge, losePod)).toMatch(/site worse:\n {2}Deployment shop\/web/);
 });
