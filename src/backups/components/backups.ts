@@ -94,11 +94,9 @@ function listReachableMembers({ vms, hypervisors }: SiteModel): string[] {
     .sort();
 }
 
-/** An imported worker lacks our units, and one with onNextBoot may run an earlier system. */
+/** An imported worker lacks our units. */
 const listWatchedWorkers = ({ vms }: SiteModel): string[] =>
-  vms
-    .filter((vm) => vm.role?.includes("worker") && !vm.import && vm.updatePolicy !== "onNextBoot")
-    .map(({ hostName }) => hostName);
+  vms.filter((vm) => vm.role?.includes("worker") && !vm.import).map(({ hostName }) => hostName);
 
 /** Returns the resource, unless the site has no bucket or is not recoverable. */
 export function registerBackups(

@@ -102,6 +102,13 @@ test("a member that joins, or whose host is back, changes the inputs", async () 
   expect(await membersOf({ ...model, hypervisors })).toEqual([]);
 });
 
+test("the daily check watches the disks of a worker with onNextBoot too", async () => {
+  const vms = model.vms.map((vm) => ({ ...vm, updatePolicy: "onNextBoot" as const }));
+  const workers = vms.filter(({ role }) => role?.includes("worker")).map((vm) => vm.hostName);
+  expect(workers).not.toEqual([]);
+  expect((await inputsOf({ ...model, vms }, "Backups"))["watchedWorkers"]).toEqual(workers);
+});
+
 test("a temporary cluster has its own repository for its PVCs, and calls no monitor", async () => {
   const inputs = await inputsOf({ ...siteWith(""), copy: { of: "dev", number: 1 } }, "Backups");
   expect(inputs).toMatchObject({ isTemporary: true });
