@@ -900,7 +900,7 @@ export interface OutputDescriptions extends Record<string, unknown> {
     pending?: unknown;
   };
   SiteBackup: {
-    /** saved, pending, missing, replaced, passphrase refused, no passphrase, other keys. */
+    /** saved, unread, pending, missing, replaced, passphrase refused, no passphrase, other keys. */
     status?: unknown;
     /** A second password. It lets the provider give the backup a new passphrase. Secret. */
     stateKey?: unknown;

@@ -17,7 +17,9 @@ export type Inputs = z.infer<typeof inputs>;
 export const outputs = z.object({
   status: z
     .string()
-    .describe("saved, pending, missing, replaced, passphrase refused, no passphrase, other keys."),
+    .describe(
+      "saved, unread, pending, missing, replaced, passphrase refused, no passphrase, other keys.",
+    ),
   stateKey: z
     .string()
     .optional()

@@ -36,6 +36,8 @@ const LOOK_LIMIT = { timeoutMs: 30_000 };
 const UPLOAD_LIMIT = { timeoutMs: 1_200_000 };
 /** A usual repository is smaller. Of a larger one, each backup reads another random part. */
 const READ_BACK = "--read-data-subset=64M";
+/** `unread`: it was saved, but the last look has failed. That is a warning, and no drift. */
+const NEEDS_NO_BACKUP = ["saved", "unread"];
 
 /** As `tryInBucket`, with a choice of the password. */
 function tryInSiteRepository<T>(
@@ -57,7 +59,7 @@ const findNewest = (snapshots: readonly StoredSnapshot[]): string | undefined =>
 /** Looks for the backup with the passphrase, as the owner would after a fire. */
 async function look(context: Context, wanted: Inputs, recorded: State): Promise<State> {
   const { status, stateKey, newest } = recorded;
-  if (stateKey === undefined || status !== "saved") return recorded;
+  if (stateKey === undefined || !NEEDS_NO_BACKUP.includes(status)) return recorded;
   const seen = await tryInSiteRepository(context, wanted, "is not checked", async (open) => {
     const restic = open(findOwnerPassphrase(wanted) ?? stateKey);
     const listed = await restic.run(["snapshots", "--json", "--no-lock"], LOOK_LIMIT);
@@ -68,7 +70,7 @@ async function look(context: Context, wanted: Inputs, recorded: State): Promise<
     if (found === undefined) return "missing";
     return found === newest ? "saved" : "replaced";
   });
-  return { ...recorded, status: seen ?? status };
+  return { ...recorded, status: seen ?? "unread" };
 }
 
 /**
@@ -160,7 +162,7 @@ export const siteBackupResource: ResourceDefinition<Inputs, State> = {
   incidental: ["directories", "settingsFile", "siteFile"],
   id: () => "repository",
   drift: ({ files }, { status }) =>
-    status === "saved" && files !== UNREADABLE_FILES ? [] : ["status"],
+    NEEDS_NO_BACKUP.includes(status) && files !== UNREADABLE_FILES ? [] : ["status"],
   predict: () => ({
     status: UNKNOWN_VALUE,
     stateKey: UNKNOWN_VALUE,
