@@ -3,6 +3,7 @@
  * `complete -- WORDS` at each Tab. That prints one candidate on each line, with its description, or
  * `:files`. It reads only files of the project: Pulumi and the hosts would be too slow.
  */
+import { packageDirectory } from "../base/packageFiles";
 import { readFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
@@ -10,12 +11,14 @@ import type { Command, Option } from "commander";
 import { nearestProject } from "../base/project";
 import { siteFilesByStack } from "../base/stackFiles";
 import { unlessThrown } from "../contract/errors";
-import { packageRoot } from "../commands/setup/init/pin";
 import { bareStackName } from "../commands/terminal/target";
 import { guessStackModels } from "../site/stack";
 
 export const shellCompletionScript = (shell: string): string =>
-  readFileSync(join(packageRoot(), "templates", "completion", `pulumi-microvm.${shell}`), "utf8");
+  readFileSync(
+    join(packageDirectory(), "templates", "completion", `pulumi-microvm.${shell}`),
+    "utf8",
+  );
 
 /** What the words before the cursor say. */
 interface TypedWords {

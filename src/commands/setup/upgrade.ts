@@ -5,6 +5,7 @@
  * temporary directory, and runs its `upgrade` without one, as `npx RELEASE upgrade` does. Each part
  * changes only what differs, so a repeat completes a run that has failed.
  */
+import { packageDirectory } from "../../base/packageFiles";
 import { tmpdir } from "node:os";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { runProgram } from "../../base/process";
@@ -12,7 +13,6 @@ import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import { requirePulumiProject } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { packageRoot } from "./init/pin";
 import { renewHostModules } from "./renewHosts";
 import { renewWorkflows } from "./renewWorkflows";
 import { pinFlakeInput, planFlakeInput } from "./upgrade/flake";
@@ -30,7 +30,7 @@ export interface UpgradeFlags {
 export async function upgradeCommand(terminal: Terminal, flags: UpgradeFlags): Promise<number> {
   const { directory, release } = flags;
   requirePulumiProject(directory);
-  if (release === undefined) return upgradeToOwnRelease(terminal, directory, packageRoot());
+  if (release === undefined) return upgradeToOwnRelease(terminal, directory, packageDirectory());
   return withPrivateDirectory(async (scratch) => {
     const fetched = await terminal.during("fetching the release", () =>
       fetchRelease(directory, release, scratch),

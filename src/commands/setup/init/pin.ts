@@ -1,5 +1,5 @@
 /** Where this package came from, and how a repository gets exactly this version again. */
-import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
+import { readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { gzipSync } from "node:zlib";
@@ -24,13 +24,6 @@ export interface GeneratedFile {
 export type RepoFiles = Map<string, GeneratedFile>;
 
 const NAME = "pulumi-microvm";
-
-/** The nearest directory with the template: the sources and the bundle are at different depths. */
-export function packageRoot(directory = __dirname): string {
-  if (existsSync(join(directory, "templates", "site", "flake.nix"))) return directory;
-  if (dirname(directory) === directory) throw new Error("the package lacks templates/site");
-  return packageRoot(dirname(directory));
-}
 
 const isInstalled = (root: string): boolean => basename(dirname(root)) === "node_modules";
 

@@ -1,4 +1,5 @@
 /** Checks the arguments of init and the directory, before a host is contacted. */
+import { packageDirectory } from "../../../base/packageFiles";
 import { existsSync, readFileSync, readdirSync, statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { findProgram } from "../../../base/programs";
@@ -11,7 +12,7 @@ import { readProjectName } from "../../pulumi/config";
 import { failUsage } from "../../terminal/errors";
 import { parseIPv4Range } from "./lan";
 import { readOtherSites } from "./otherSites";
-import { installedGitPin, packageRoot } from "./pin";
+import { installedGitPin } from "./pin";
 import { checkRecipeFlags, defaultStackName, requestedRecipe, requireOwnStacks } from "./recipe";
 import type { RecipeFlags } from "./recipe";
 import { requireEditableSite } from "./siteBytes";
@@ -75,7 +76,7 @@ export function resolveInitRequest(destinations: readonly string[], flags: InitF
   if (flags.name !== undefined && flags.name !== project) {
     failUsage(`the project in ${directory} already has the name ${project}`, "Omit --name.");
   }
-  const root = packageRoot();
+  const root = packageDirectory();
   const site = found === undefined ? undefined : siteIn(siteFile, flags);
   const recipe = requestedRecipe(flags, siteFile, site?.model);
   const others = hasProject ? readOtherSites(directory, shortStack) : [];

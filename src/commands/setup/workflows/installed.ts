@@ -1,11 +1,11 @@
 /** Finds the workflows of a repository that come from the template, and those that are outdated. */
+import { packageDirectory } from "../../../base/packageFiles";
 import { readFileSync, readdirSync } from "node:fs";
 import { join, relative } from "node:path";
 import { printable } from "../../../base/printable";
 import { ownProjectCommand } from "../../../contract/commands";
 import { unlessThrown } from "../../../contract/errors";
 import { findGitRoot } from "../../../gitops/tree/artifact";
-import { packageRoot } from "../init/pin";
 
 /** The folder of a forge -> its folder in the template. */
 const FORGES = { ".github": ".github", ".gitea": ".gitea", ".forgejo": ".gitea" };
@@ -65,7 +65,7 @@ function readWorkflow(project: string, file: string, forge: string): InstalledWo
   const kind = MARK.exec(text)?.[1];
   if (kind === undefined) return undefined;
   const origin = `${forge}/workflows/${kind}.yml`;
-  const template = readFileSync(join(packageRoot(), "templates", "site", origin), "utf8");
+  const template = readFileSync(join(packageDirectory(), "templates", "site", origin), "utf8");
   const age = workflowRevision(text) < workflowRevision(template) ? "outdated" : "current";
   const status = /^<{7} /m.test(text) ? "conflicting" : age;
   return { file, name: printable(relative(project, file)), text, origin, template, status };

@@ -2,13 +2,9 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { packageDirectory } from "../../../../../src/base/packageFiles";
 import { hostLines, lockedFetcher } from "../../../../../src/commands/setup/init/nixText";
-import {
-  installedGitPin,
-  packageRoot,
-  parseGitPin,
-  packSelf,
-} from "../../../../../src/commands/setup/init/pin";
+import { installedGitPin, parseGitPin, packSelf } from "../../../../../src/commands/setup/init/pin";
 import { PERMANENT_RECIPE } from "../../../../../src/commands/setup/init/recipe";
 import {
   projectFiles,
@@ -65,8 +61,8 @@ test("the flake and a host get the commit, and npm the compiled package", () => 
   const hosts = [hostOf(1, { git: "yes" })];
   const project = { name: "My.Site", stack: "1.10", hosts, hasWorkers: false };
   const files = new Map([
-    ...projectFiles({ ...project, root: packageRoot(), pin: PIN }),
-    ...ciWorkflowFiles(packageRoot(), "1.10", PERMANENT_RECIPE),
+    ...projectFiles({ ...project, root: packageDirectory(), pin: PIN }),
+    ...ciWorkflowFiles(packageDirectory(), "1.10", PERMANENT_RECIPE),
   ]);
   const text = (path: string): string => String(files.get(path)?.content);
   expect(text("package.json")).toContain('"pulumi-microvm": "file:vendor/pulumi-microvm.tgz"');
