@@ -1,4 +1,5 @@
 /** Finds the PVCs that lose their app with a commit, and those that it makes. */
+import { hasReleaseInName } from "../../contract/chartNames";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { listAt, textAt } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
@@ -131,7 +132,7 @@ export async function listNewMakers(
 /** By convention, the PVCs of a chart have the name of its HelmRelease or release in their own. */
 export const isNamedAfterRelease = (release: JsonMap, claim: string): boolean =>
   [kubeKey(release).name, releaseTarget(release).releaseName].some((name) =>
-    `-${claim}-`.includes(`-${name}-`),
+    hasReleaseInName(claim, name),
   );
 
 /** The volumes that no PVC has. */

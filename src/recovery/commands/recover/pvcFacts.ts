@@ -1,4 +1,5 @@
 /** What a recovery has observed of the PVCs, and what it can decide for each. */
+import { hasReleaseInName } from "../../../pvcs/contract/chartNames";
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
 import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import type { DataSource } from "../../../pvcs/contract/owedData";
@@ -156,7 +157,9 @@ export function isPvcCertain(claim: string, facts: PvcFacts): boolean {
   const mayBePruned = hasTree === true && !isClusterCurrent(facts);
   if (!mayBePruned && volumes.some((one) => one.claim === claim)) return true;
   const [namespace, name = ""] = claim.split("/");
-  return releases.some((release) => release.namespace === namespace && name.includes(release.name));
+  return releases.some(
+    (release) => release.namespace === namespace && hasReleaseInName(name, release.name),
+  );
 }
 
 /** Whether a provisioner has made its volume during the open recovery. */

@@ -1,4 +1,5 @@
 /** The PVCs and the directories in the plan of a recovery, and in its result. Pure. */
+import { hasReleaseInName } from "../../../pvcs/contract/chartNames";
 import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { printable } from "../../../base/printable";
 import {
@@ -112,7 +113,7 @@ function listPossibleOwners(directory: VolumeDirectory, claims: readonly Planned
 function findRelease({ pod = "" }: VolumeDirectory, facts: PvcFacts): string | undefined {
   const [podNamespace, podName = ""] = pod.split("/");
   return (facts.releases ?? [])
-    .filter(({ namespace, name }) => namespace === podNamespace && podName.includes(name))
+    .filter(({ namespace, name }) => namespace === podNamespace && hasReleaseInName(podName, name))
     .map(({ name }) => name)
     .sort((a, b) => b.length - a.length)[0];
 }

@@ -372,6 +372,7 @@ describe("a claim that the cluster has, and the tree does not state", () => {
 
   test.each<[string, Partial<PvcFacts>, string]>([
     ["in a restored cluster", {}, MAYBE_EMPTY],
+    ["with a release inside a word", { releases: [{ namespace: "shop", name: "d" }] }, MAYBE_EMPTY],
     ["beside another release", { releases: [{ namespace: "shop", name: "web" }] }, MAYBE_EMPTY],
     [
       "in a repeated run, after Flux has deleted it",
