@@ -11,8 +11,9 @@ export { withStackMacs } from "./macs";
 export { evaluateForPulumi as evaluateSite } from "./inputs";
 export type { FlakeOutput, HypervisorSystem, Machine } from "../src/evaluation/evaluate";
 
-export { Site, providerArgs } from "./site";
-export type { SiteArgs } from "./site";
+export { Site } from "./site";
+export { providerArgs } from "./siteInputs";
+export type { SiteArgs } from "./siteInputs";
 export { HypervisorHost } from "./hypervisorHost";
 export type { HypervisorHostArgs, HypervisorOutput } from "./hypervisorHost";
 export { MicroVm } from "./microVm";

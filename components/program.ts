@@ -23,7 +23,8 @@ import { loadedSiteFile, loadSite, projectDirectory } from "./project/project";
 import { keepLastStackOutputs } from "./sdk/lastState";
 import { withOnlyOwnOutputs } from "./sdk/managed";
 import { Site, siteOutputs } from "./site";
-import type { SiteArgs, SiteOutputs } from "./site";
+import type { SiteOutputs } from "./site";
+import type { SiteArgs } from "./siteInputs";
 import type { SiteGitOps } from "./gitops/gitOps";
 import type { SiteModel } from "../src/site/model";
 

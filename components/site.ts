@@ -17,62 +17,37 @@
  * need 10,000 edges for 100 VMs. So each VM waits for the slowest closure, or for an unreachable
  * host.
  */
-import { FORGOTTEN_HOST_REMEDY } from "../src/base/remedies";
-import { packageVersion } from "../src/base/version";
-import { stopsApi } from "../src/contract/stoppedCluster";
-import { CILIUM_POOL_NAME } from "../src/contract/loadBalancer";
-import { isWorker } from "../src/contract/names";
-import * as pulumi from "./sdk/pulumi";
-import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
-import { requireSystem } from "../src/evaluation/evaluate";
-import type { FlakeOutput } from "../src/evaluation/evaluate";
-import { COMPONENT_PREFIX } from "../src/contract/components";
-import {
-  earlierBackupsArgs,
-  registerBackups,
-  requireBackupSetup,
-} from "../src/backups/components/backups";
-import { StaleCheckoutGuard } from "./behind";
-import { Cluster } from "./cluster";
-import type { ClusterOutput } from "./cluster";
+import { registerBackups, requireBackupSetup } from "../src/backups/components/backups";
 import { registerFirstBackups } from "../src/backups/components/firstBackups";
-import type { ProviderArgs } from "./resources";
-import { GitOpsComponent } from "./gitops/gitOps";
-import type { SiteGitOps } from "./gitops/gitOps";
-import { LoadBalancer, VolumeRetention } from "./gitops/resources";
-import { HypervisorHost } from "./hypervisorHost";
-import type { HypervisorOutput } from "./hypervisorHost";
-import { siteLifetime } from "./lifetime";
-import { MicroVm } from "./microVm";
-import type { VmOutput } from "./microVm";
+import { packageVersion } from "../src/base/version";
+import { COMPONENT_PREFIX } from "../src/contract/components";
+import type { SiteModel } from "../src/site/model";
+import { didYouMean } from "../src/site/parse/issues";
+import { StaleCheckoutGuard } from "./behind";
+import type { Cluster, ClusterOutput } from "./cluster";
+import type { FluxComponent } from "./gitops/flux";
+import type { GitOpsComponent } from "./gitops/gitOps";
+import type { HypervisorHost, HypervisorOutput } from "./hypervisorHost";
+import type { MicroVm, VmOutput } from "./microVm";
 import { printPlanAtEnd } from "./plan";
-import { clusterJson, providerHostsJson } from "./providerInputs";
 import { digestOfSite } from "./project/project";
-import { awaitRegistrations, dependencyOrFail } from "./sdk/registration";
 import { Provider } from "./resources";
 import { judgeRunAtEnd } from "./runJudge";
-import { didYouMean } from "../src/site/parse/issues";
-import type { FluxComponent } from "./gitops/flux";
+import * as pulumi from "./sdk/pulumi";
 import { reserveSiteNames, requireValidSiteArgs } from "./siteChecks";
+import {
+  registerCluster,
+  registerGitOps,
+  registerLoadBalancer,
+  registerRetention,
+  listSettlingResources,
+} from "./siteCluster";
+import type { ResourceDependencies } from "./siteCluster";
+import { registerHosts, registerVms } from "./siteHosts";
+import type { RegisteredHosts } from "./siteHosts";
+import { providerArgs } from "./siteInputs";
+import type { SiteArgs } from "./siteInputs";
 import { registerUserProvider } from "./userProvider";
-
-export interface SiteArgs {
-  /** The site with its defaults. `Site` checks its references, and that nothing collides. */
-  model: SiteModel;
-  /** The evaluated output of the site's flake. */
-  built: FlakeOutput;
-  /**
-   * Private SSH key for the hosts, in OpenSSH format. Default: only the agent and key files are
-   * used.
-   */
-  privateKey?: pulumi.Output<string> | undefined;
-  /** Private SSH host keys by the name of the VM, in OpenSSH format. Default: hosts create them. */
-  guestKeys?: Readonly<Record<string, pulumi.Output<string>>> | undefined;
-  /** Path of the program `helm`. Default: `helm` on the PATH. */
-  helm?: string | undefined;
-  /** Add-ons and GitOps settings of the cluster. Required if the site has `gitops`. */
-  gitOps?: SiteGitOps | undefined;
-}
 
 /** What the methods of a Site return, or need for it. */
 interface Parts extends RegisteredHosts {
@@ -82,7 +57,7 @@ interface Parts extends RegisteredHosts {
   cluster: Cluster | undefined;
   gitOps: GitOpsComponent | undefined;
   /** Pods can run after these. */
-  podsCanRun: Dependencies;
+  podsCanRun: ResourceDependencies;
 }
 
 /**
@@ -132,7 +107,7 @@ export class Site extends pulumi.ComponentResource {
     // Otherwise, the state would have a dependency from each host to each member.
     if (cluster) joined.resolve(Promise.all(cluster.members).then(() => [cluster.resource]));
     const ownOptions = { parent: this, provider: microvm };
-    const settled = cluster ? settledBy(cluster, hosts) : [];
+    const settled = cluster ? listSettlingResources(cluster, hosts) : [];
     const retained = cluster ? registerRetention(args, cluster, settled, ownOptions) : [];
     const gitOps = cluster && registerGitOps(args, cluster, [...settled, ...retained], options);
     if (cluster) registerLoadBalancer(args, cluster, gitOps, ownOptions);
@@ -237,143 +212,6 @@ function unlessRefused<T>(promise: Promise<T>): Promise<T> {
   return new Promise((resolve) => void promise.then(resolve));
 }
 
-interface RegisteredHosts {
-  hosts: ReadonlyMap<string, HypervisorHost>;
-  machines: ReadonlyMap<string, MicroVm>;
-}
-
-/**
- * Registers the hypervisors, and the volumes and closures of their VMs. `joined` resolves after all
- * members of the cluster have been updated.
- */
-function registerHosts(
-  { model, built, guestKeys = {} }: SiteArgs,
-  joined: Promise<pulumi.Resource[]>,
-  options: pulumi.ComponentResourceOptions,
-): RegisteredHosts {
-  const hosts = new Map<string, HypervisorHost>();
-  const machines = new Map<string, MicroVm>();
-  const cluster = model.cluster?.name;
-  const claimed = {
-    cluster,
-    serviceAddresses: model.cluster?.loadBalancer?.range,
-    virtualIp: model.cluster?.virtualIp?.address,
-  };
-  for (const hypervisor of model.hypervisors) {
-    const vms = model.vms.filter((vm) => vm.hypervisor === hypervisor.name);
-    if (hypervisor.forget) {
-      void pulumi.log.warn(forgotten(hypervisor, vms), options.parent);
-      continue;
-    }
-    const system = hypervisor.system && requireSystem(built.hypervisors, hypervisor.name);
-    const runners = vms.map((vm) => requireSystem(built.machines, vm.name).runner.drvPath);
-    const leavingVms = model.vms.filter((vm) => vm.movedFrom === hypervisor.name);
-    const hasMembers =
-      cluster !== undefined && [...vms, ...leavingVms].some(({ role }) => role !== undefined);
-    const members = hasMembers ? joined : undefined;
-    const host = new HypervisorHost(
-      hypervisor.name,
-      {
-        hypervisor,
-        vms,
-        leavingVms,
-        runners,
-        system,
-        members,
-        ...claimed,
-        lifetime: siteLifetime(model, vms),
-      },
-      options,
-    );
-    hosts.set(hypervisor.name, host);
-  }
-  for (const hypervisor of model.hypervisors) {
-    const host = hosts.get(hypervisor.name);
-    if (host === undefined) continue;
-    for (const vm of model.vms.filter((one) => one.hypervisor === hypervisor.name)) {
-      const formerHost = hosts.get(vm.movedFrom ?? "");
-      const machine = requireSystem(built.machines, vm.name);
-      const ofSite = { cluster, operatorKeys: model.operatorKeys, mirrors: model.cluster?.mirrors };
-      const args = { vm, hypervisor, host, machine, ...ofSite };
-      const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
-      machines.set(vm.name, new MicroVm(vm.name, { ...args, formerHost, guestKey }, options));
-    }
-  }
-  return { hosts, machines };
-}
-
-/** All closures are built and copied before the first VM changes. */
-function registerVms(machines: ReadonlyMap<string, MicroVm>): void {
-  const all = [...machines.values()];
-  const ready = awaitRegistrations(all.map(({ closure }) => closure));
-  for (const machine of all) machine.register(ready);
-}
-
-/** Undefined if the site has no cluster. */
-function registerCluster(
-  { model, built }: SiteArgs,
-  { hosts, machines }: RegisteredHosts,
-  options: pulumi.ComponentResourceOptions,
-): Cluster | undefined {
-  const { cluster, vms } = model;
-  if (cluster === undefined) return undefined;
-  const members = vms.filter(({ name, role }) => role !== undefined && machines.has(name));
-  return new Cluster({ cluster, members, built, machines, hosts }, options);
-}
-
-type Dependencies = pulumi.Input<pulumi.Resource>[];
-
-/** The joined members and the rebooted hypervisors. Only Cilium does not wait for them. */
-function settledBy({ members }: Cluster, hosts: ReadonlyMap<string, HypervisorHost>): Dependencies {
-  return [...members, ...[...hosts.values()].flatMap((host) => host.rebooted ?? [])];
-}
-
-/** It comes after the members, because their changes may be what brings the API back. */
-function registerRetention(
-  { model: { cluster } }: SiteArgs,
-  { resource }: Cluster,
-  after: Dependencies,
-  options: pulumi.CustomResourceOptions,
-): Dependencies {
-  if (cluster?.retainVolumes !== true) return [];
-  const retention = new VolumeRetention(
-    "volumes",
-    { cluster: cluster.name, caFingerprint: resource.caFingerprint },
-    { ...options, dependsOn: after, deletedWith: resource },
-  );
-  return [dependencyOrFail(retention, "The retention of volumes")];
-}
-
-/** Undefined if the site has no `gitops`. */
-function registerGitOps(
-  { model, gitOps }: SiteArgs,
-  { resource }: Cluster,
-  after: Dependencies,
-  options: pulumi.ComponentResourceOptions,
-): GitOpsComponent | undefined {
-  const { cluster } = model;
-  if (cluster === undefined || gitOps === undefined) return undefined;
-  const nodes = nodesOf(model.vms);
-  const isStopped = stopsApi(model.vms);
-  return new GitOpsComponent({ ...gitOps, cluster, resource, after, nodes, isStopped }, options);
-}
-
-/** With a GitOps tree, Flux applies the pool and the policy instead. */
-function registerLoadBalancer(
-  { model }: SiteArgs,
-  { members, resource }: Cluster,
-  gitOps: GitOpsComponent | undefined,
-  options: pulumi.CustomResourceOptions,
-): void {
-  const { cluster } = model;
-  if (cluster?.loadBalancer === undefined || model.gitOps?.tree !== undefined) return;
-  new LoadBalancer(
-    CILIUM_POOL_NAME,
-    { cluster: cluster.name, caFingerprint: resource.caFingerprint, ...cluster.loadBalancer },
-    { ...options, dependsOn: gitOps?.network ?? members, deletedWith: resource },
-  );
-}
-
 /** A promise that is passed to resources before the resources that resolve it are registered. */
 class Deferred<T> {
   resolve: (value: Promise<T>) => void = () => undefined;
@@ -385,15 +223,6 @@ class Deferred<T> {
     // The SDK reports a rejection when it registers the dependent resource.
     this.promise.catch(() => undefined);
   }
-}
-
-/**
- * Maps VMs to the names of their Kubernetes nodes, also on hypervisors with `forget: true`. Pure
- * controllers have no node.
- */
-function nodesOf(vms: readonly VmModel[]): Map<string, string> {
-  const workers = vms.filter(({ role }) => isWorker(role));
-  return new Map(workers.map(({ name, hostName }) => [name, hostName]));
 }
 
 /** The stack outputs. The outputs of the cluster are absent for a site without one. */
@@ -417,38 +246,4 @@ export function siteOutputs({
     ...(kubeconfig && { kubeconfig }),
     ...(ownership && { ownership }),
   };
-}
-
-/**
- * Arguments for a provider that a program creates itself, to pass to a Site or to single
- * components.
- */
-export function providerArgs({
-  model,
-  privateKey,
-  helm,
-}: Pick<SiteArgs, "model" | "privateKey" | "helm">): ProviderArgs {
-  const { agent, identityFiles } = model.credentials;
-  const hosts = providerHostsJson(model.hypervisors);
-  const cluster = clusterJson(model);
-  return { hosts, agent, identityFiles, privateKey, cluster, helm, ...earlierBackupsArgs(model) };
-}
-
-/**
- * The warning for a hypervisor with `forget: true`. Its resources are not registered, so the engine
- * deletes them, and the provider removes them only from the state. The engine does not call the
- * provider for deletions in a preview, so the program lists what remains on the host.
- */
-function forgotten({ name }: HypervisorModel, vms: VmModel[]): string {
-  const machines = vms.map((vm) => `${vm.name} (${vm.ip})`);
-  const images = vms.flatMap((vm) => vm.volumes.map(({ image }) => image));
-  const left = (what: string, all: string[]): string[] =>
-    all.length === 0 ? [] : [`${what} ${all.join(", ")}`];
-  const all = [...left("VMs", machines), ...left("images", images)].join("; ");
-  const host = `${name}: forget is true: its resources leave the state, and it is not contacted.`;
-  if (all === "") return host;
-  return (
-    `${host} If it still runs, this stays on it: ${all}. ` +
-    `Keep it switched off while other VMs use these addresses.\n  ${FORGOTTEN_HOST_REMEDY}`
-  );
 }

@@ -1,6 +1,6 @@
 /** The check of the provider's configuration, for a site with roles and without `cluster`. */
 import { parseProviderConfig } from "../../../../src/base/parseConfig";
-import { providerArgs } from "../../../../components/site";
+import { providerArgs } from "../../../../components/siteInputs";
 import {
   checkProviderConfig,
   diffProviderConfig,
