@@ -225,9 +225,10 @@ async function checkJoin(context: Context, wanted: Inputs): Promise<FaultAndReme
   if (hasDisks) return findStrandedData(context, wanted, { ...storage, volumes: local });
 
   const awaited = local.filter((one) => fitsNodeLabels(one, { [HOST_NAME_LABEL]: hostName }));
-  // After the loss of a host, `recover` and `status` say what becomes of each PVC.
-  if (awaited.length === 0 || pool.names().some((one) => pool.closed(one) === "forgotten"))
-    return [];
+  // A VM that replaces one of a lost host must have new disks, so that is no fault here. `recover`
+  // and `status` report the PVCs that lack their data.
+  const hasLostHost = pool.names().some((one) => pool.closed(one) === "forgotten");
+  if (awaited.length === 0 || hasLostHost) return [];
   const what =
     `it takes the host name ${hostName} with new disks, which lack the data of ` +
     namePinnedPvcs(awaited);

@@ -1,6 +1,7 @@
 /**
- * Keeps Flux from pruning its own namespace and CRDs, whoever pushes a commit without them. Their
- * deletion would delete all Kustomizations and HelmReleases, and so uninstall everything.
+ * Marks the namespace and the CRDs of Flux, so that Flux never deletes them. Otherwise, a commit
+ * that lacks them would delete all Kustomizations and HelmReleases, and with those all apps. The
+ * mark is in the cluster, so it also protects against a commit that is pushed without `up`.
  */
 import { PAGE_SIZE } from "../../../clients/kube/lists";
 import type { KubeObject, ObjectApi } from "../../../clients/kube/objectClient";

@@ -1,6 +1,7 @@
 # needs: k0s kubelet-login host-paths
-# Learns the hostPaths of a worker's pods from the API, at the same time as its kubelet. So it sees
-# each pod, whoever has made it, and is usually done before the kubelet has started a container.
+# Finds the hostPaths that the pods of this worker write to, so that they can be kept on its disk.
+# It watches the API, and so hears of each new pod when the kubelet does. A path is then usually on
+# the disk before the pod's first container starts.
 
 # Has an empty file for each path to which a pod has written, and which lacks backups.
 UNSAVED_PATHS=$HOST_PATHS/.unsaved
