@@ -2,8 +2,10 @@
 import { within } from "../../base/wait";
 import type { DataSurvey } from "../../observation/data";
 import { copyScheduledBackups } from "../provider/backups";
-import type { OpenSite } from "../../commands/ending/baseline";
 import { openStackCluster } from "../../commands/stack/cluster";
+import type { StackHosts } from "../../commands/stack/stackHosts";
+import type { StackState } from "../../commands/stack/state";
+import type { Terminal } from "../../commands/terminal/terminal";
 
 const COPY_SECONDS = 300;
 
@@ -12,7 +14,7 @@ const COPY_SECONDS = 300;
  * of the preview. A failure changes no exit code, because the site is no worse than before.
  */
 export async function copyLoneBackups(
-  { terminal, hosts, state }: OpenSite,
+  { terminal, hosts, state }: { terminal: Terminal; hosts: StackHosts; state: StackState },
   surveys: readonly DataSurvey[],
 ): Promise<void> {
   const newest = surveys.flatMap(({ clusterBackups }) => clusterBackups?.backups ?? []).at(-1);

@@ -1,6 +1,7 @@
 /** The command for container images. */
 import type { Command } from "commander";
 import type { CliContext } from "./invocation";
+import { selectByHolder } from "./temporaryClusters";
 import { parseNonEmptyText } from "./values";
 
 export function addImageCommands(program: Command, { terminal, shared }: CliContext): void {
@@ -17,11 +18,7 @@ export function addImageCommands(program: Command, { terminal, shared }: CliCont
     )
     .action(async (files: string[], { holder }: { holder?: string }) => {
       const { imagesLoadCommand } = await import("../../commands/images/command.js");
-      let target = await shared();
-      if (holder !== undefined) {
-        const { selectHeldCluster } = await import("../../temporaryClusters/commands/command.js");
-        target = await selectHeldCluster(target, holder);
-      }
+      const target = await selectByHolder(await shared(), holder);
       await imagesLoadCommand(terminal, files, target);
     });
 }

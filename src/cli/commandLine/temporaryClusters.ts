@@ -1,6 +1,7 @@
 /** The commands for temporary clusters. */
 import type { Command } from "commander";
 import type { TemporaryClusterFlags } from "../../temporaryClusters/commands/command";
+import type { StackFlags } from "../../commands/terminal/target";
 import type { CliContext } from "./invocation";
 import { parseNonEmptyText } from "./values";
 
@@ -59,4 +60,11 @@ export function addTemporaryClusterCommands(
         await import("../../temporaryClusters/commands/comment.js");
       end(await temporaryCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
     });
+}
+
+/** For `--holder` of another command: the stack of that holder's cluster, if the flag is given. */
+export async function selectByHolder(flags: StackFlags, holder?: string): Promise<StackFlags> {
+  if (holder === undefined) return flags;
+  const { selectHeldCluster } = await import("../../temporaryClusters/commands/command.js");
+  return selectHeldCluster(flags, holder);
 }

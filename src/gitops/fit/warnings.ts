@@ -6,25 +6,16 @@
  * do not know parts with `enabled: false`, the defaults of charts, or the network interfaces and
  * routes of the user's own modules.
  */
-import { helmReleaseNames } from "../../clients/helm/helmReleases";
-import { CEPH_SPEC, cephDiskFaults, mapDisksByNode } from "../releases/cephDisks";
-import { formatFault } from "../releases/fault";
+import { cephDiskFaults, mapDisksByNode } from "../releases/cephDisks";
 import type { Locate, FaultFormatter, ValueFault } from "../releases/fault";
-import { lookUpChartName } from "../releases/fluxInstance";
 import { foreignFaults } from "../releases/foreignValues";
-import { isHelmRelease } from "../releases/release";
-import { helmFaultFormatter } from "../releases/valueSource";
-import { helmValues } from "../releases/values";
-import { dig, listAt, mapAt } from "../tree/json";
-import type { JsonMap } from "../tree/json";
-import { isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
-import { plainObjects } from "../tree/settle";
 import type { FluxTree } from "../tree/walk";
 import { collectSiteFitFacts } from "./facts";
 import type { FitFacts, SiteTopology, Placed } from "./facts";
 import { serviceFaults } from "./services/faults";
 import { readLoadBalancerSetup, mayAffectServiceIps } from "./services/inventory";
+import { readFitSubjects } from "./subjects";
 import { siteFitFaults } from "./table";
 
 interface CheckedTree {
@@ -32,9 +23,6 @@ interface CheckedTree {
   locate: Locate;
   tree: Pick<FluxTree, "unread">;
 }
-
-/** The entries of these kinds mean something only in the release that uses them. */
-const DATA_KINDS = ["ConfigMap", "Secret"];
 
 /**
  * Checks the seeds and all unencrypted objects of the tree against the site. `formatRangeFault`
@@ -97,63 +85,4 @@ function mayHideServiceIps(
 ): boolean {
   if (unread.some(({ isIdle }) => isIdle !== true)) return true;
   return objects.some(({ kind, isEncrypted }) => isEncrypted === true && mayAffectServiceIps(kind));
-}
-
-/** Makes a subject of each unencrypted object that is meant for this cluster. */
-export async function readFitSubjects(
-  objects: readonly TreeObject[],
-  locate: Locate,
-): Promise<Placed[]> {
-  const unencrypted = await plainObjects(objects);
-  const readable = unencrypted.map(({ one }) => one);
-  const subjects: Promise<Placed>[] = [];
-  for (const { one: object, object: content } of unencrypted) {
-    const isForOtherCluster = dig(content, "spec", "kubeConfig") !== undefined;
-    if (isForOtherCluster || DATA_KINDS.includes(object.kind)) continue;
-    subjects.push(
-      isHelmRelease(object)
-        ? readReleaseSubject(object, content, readable, locate)
-        : readObjectSubject(object, content, locate),
-    );
-  }
-  return Promise.all(subjects);
-}
-
-/** A HelmRelease is checked as its values, which can come from other objects of `readable`. */
-async function readReleaseSubject(
-  release: TreeObject,
-  content: JsonMap,
-  readable: readonly TreeObject[],
-  locate: Locate,
-): Promise<Placed> {
-  const merged = await helmValues(content, release.namespace, readable);
-  return {
-    type: await lookUpChartName(release, content, readable),
-    content: merged.values,
-    said: helmFaultFormatter(locate, release, await release.read(), merged),
-    sources: [release, ...merged.layers.map((layer) => layer.object)],
-    release: {
-      name: objectLabel(release),
-      namespace: helmReleaseNames(release, content).namespace,
-      isSeed: false,
-      isIncomplete: merged.layers.length < listAt(content, "spec", "valuesFrom").length,
-    },
-  };
-}
-
-/** An object is checked as it is, but a CephCluster as the values of the chart that makes one. */
-async function readObjectSubject(
-  object: TreeObject,
-  content: JsonMap,
-  locate: Locate,
-): Promise<Placed> {
-  const format: FaultFormatter = (fault) => formatFault(locate, { ...fault, object });
-  if (object.kind !== "CephCluster") {
-    return { type: object.kind, content, said: format, sources: [object] };
-  }
-  const isSecret = isSecretAt(await object.read(), "spec", "storage");
-  const formatInSpec: FaultFormatter = ({ path, what, unquoted = what, remedy }) =>
-    format({ path: ["spec", ...path.slice(1)], what: isSecret ? unquoted : what, remedy });
-  const values = { [CEPH_SPEC]: mapAt(content, "spec") };
-  return { type: "rook-ceph-cluster", content: values, said: formatInSpec };
 }

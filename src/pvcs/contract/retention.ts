@@ -3,6 +3,7 @@
  * pvcs/scripts/guests/k0s-retain-patch.sh says the same in shell.
  */
 import { RESTORING_PVC } from "../../backups/contract/pvcBackups";
+import { shortList } from "../../contract/plural";
 
 /** The label of a volume whose reclaim policy we have changed. Its value is the former policy. */
 export const FORMER_RECLAIM_LABEL = "pulumi-microvm/former-policy";
@@ -46,3 +47,9 @@ export const isToRetain = (
   !(FORMER_RECLAIM_LABEL in volumeLabels) &&
   !(RESTORING_PVC in claim.annotations) &&
   !isScratchData(claim);
+
+export const MAX_LISTED_PVCS = 20;
+
+/** For a status and a preview. */
+export const unretainedText = (claims: readonly string[]): string =>
+  `PVCs whose volume the next up retains: ${shortList(MAX_LISTED_PVCS, claims)}`;

@@ -9,7 +9,7 @@ import type { FluxTreeContext } from "../../gitops/releases/context";
 import { dig, isJsonMap, textAt } from "../../gitops/tree/json";
 import type { Json, JsonMap } from "../../gitops/tree/json";
 import type { SiteTopology } from "../../gitops/fit/facts";
-import { readFitSubjects } from "../../gitops/fit/warnings";
+import { readFitSubjects } from "../../gitops/fit/subjects";
 
 interface NetworkVolume {
   server: string;

@@ -6,7 +6,7 @@ import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../../contr
 import { plannedEffectLines } from "../../../contract/planLines";
 import type { MachineLine } from "../../../contract/planLines";
 import { isComponentUrn } from "../../pulumi/urn";
-import { unretainedText } from "../../../pvcs/commands/status/volumesText";
+import { unretainedText } from "../../../pvcs/contract/retention";
 import { safeLine } from "../../terminal/escape";
 import type { Terminal } from "../../terminal/terminal";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../model";

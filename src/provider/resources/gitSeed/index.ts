@@ -16,13 +16,12 @@ import { findLossByFluxPrune } from "../flux/loss";
 import { beginRenames, completeRenames, settledRenames } from "../../../pvcs/provider/renames";
 import { requestFluxFetch, readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
 import type { SyncObjects } from "../flux/sync";
+import { LOOK_SECONDS, mayGitNodeBeDown } from "./node";
 import {
-  LOOK_SECONDS,
   gitServerLacksObjects,
   changeGitPassword,
   branchHead,
   isGitServerDown,
-  mayGitNodeBeDown,
   explainSkippedPush,
   withAwaitedGitServer,
   withNewOrOldPassword,

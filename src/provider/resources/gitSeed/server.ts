@@ -1,4 +1,4 @@
-/** The Git server in the cluster: the connection to it, and its node. */
+/** The Git server in the cluster: the connection to it, and why it is silent. */
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { MAX_PULL_SECONDS, PodWaitLimit } from "../../../clients/kube/podWaitLimit";
 import { retryUntilReachable } from "../../../clients/k0s/waiting";
@@ -10,13 +10,9 @@ import { within } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
 import { vmNameLookup } from "../../../base/clusterConfig";
-import { DRAINED } from "../../../clients/k0s/observed";
 import { DOCS } from "../../../contract/manual";
-import { nodesExpectedDown } from "../member/view";
 import { findGiteaVolumeFault, nodePinnedInValues } from "../../../pvcs/provider/gitea/canStart";
-
-/** The limit for reading the server and the cluster. */
-export const LOOK_SECONDS = 60;
+import { LOOK_SECONDS, mayGitNodeBeDown } from "./node";
 
 /** Runs the work with the Git server, and closes its connection. */
 export async function withGitServer<T>(
@@ -92,21 +88,6 @@ export async function changeGitPassword(
     // The server has restarted since, or an interrupted run has changed the password already.
     if (!isRejected(error)) throw error;
   }
-}
-
-/**
- * Whether the site stops the node or closes its hypervisor, or an operator has drained the node. If
- * the API does not answer, the node does not count as drained.
- */
-export async function mayGitNodeBeDown(
-  context: Context,
-  { node }: Pick<Inputs, "node">,
-): Promise<boolean> {
-  if (node === undefined) return false;
-  if (nodesExpectedDown(context).has(node)) return true;
-  const api = context.pool.cluster().objects(within(context, LOOK_SECONDS));
-  const found = await api.get(`/api/v1/nodes/${node}`).catch(() => undefined);
-  return found?.metadata.annotations[DRAINED] !== undefined;
 }
 
 /** Whether the server is silent because it lacks objects or its volume, which its seed restores. */

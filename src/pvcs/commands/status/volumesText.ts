@@ -1,15 +1,14 @@
-/** The volumes of PVCs in a status and a preview. Pure. */
+/** The volumes of PVCs in a status. Pure. */
 import { formatDirectorySize } from "../../clients/directories";
 import type { VolumeDirectory } from "../../clients/directories";
 import { sum } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list, plural, shortList } from "../../../contract/plural";
+import { MAX_LISTED_PVCS, unretainedText } from "../../contract/retention";
 import type { ReleasedVolume, RetentionStatus } from "../releasedVolumes";
 import { safeLine } from "../../../commands/terminal/escape";
 import { foldRows } from "../../../commands/status/findings/folding";
-
-const MAX_NAMES = 20;
 
 export const RELEASED_PV_COLUMNS = ["RELEASED VOLUME", "FORMER PVC", "SIZE", "AGE", "SINCE", ""];
 
@@ -47,7 +46,7 @@ export function describeReleasedRoom(
   });
   const others = released.filter(({ name }) => !measured.some(({ volume }) => volume === name));
   const names = shortList(
-    MAX_NAMES,
+    MAX_LISTED_PVCS,
     others.map(({ name }) => safeLine(name)),
   );
   return [
@@ -55,9 +54,6 @@ export function describeReleasedRoom(
     ...(others.length > 0 ? [`Not measured: ${names}`] : []),
   ];
 }
-
-export const unretainedText = (claims: readonly string[]): string =>
-  `PVCs whose volume the next up retains: ${shortList(MAX_NAMES, claims)}`;
 
 /** The lines below the table. Empty if there is nothing to say. */
 export function pvRetentionText({ released, uncovered }: RetentionStatus): string {

@@ -9,7 +9,7 @@ import type { HelmState } from "../../../clients/helm/release";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { DOCS } from "../../../contract/manual";
 import type { Context } from "../../../provider/lifecycle/resource";
-import { mayGitNodeBeDown } from "../../../provider/resources/gitSeed/server";
+import { mayGitNodeBeDown } from "../../../provider/resources/gitSeed/node";
 import { unreadyWorkloads, warnLines } from "../../../provider/resources/shared/addOns";
 import { findGiteaVolumeFault, mayNodeLackDisk, nodePinnedInValues } from "./canStart";
 import type { GiteaVolumeFault } from "./canStart";
