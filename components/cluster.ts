@@ -7,7 +7,7 @@ import { isController, isWorker, formatTaint } from "../src/contract/names";
 import * as pulumi from "./sdk/pulumi";
 import type { ClusterModel, VmModel } from "../src/site/model";
 import { nodeLabels } from "../src/site/vm/nodeLabels";
-import { endAfterMachinesIfAsked } from "../src/recovery/components/machinesOnly";
+import { endAfterMachinesIfAsked } from "../src/recovery/components";
 import { k0sDataVolumes, withFingerprintColons } from "./providerInputs";
 import type { MicroVm } from "./microVm";
 import { dependencyOrFail, ifRegistered } from "./sdk/registration";

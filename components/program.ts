@@ -14,7 +14,7 @@ import { shellWord } from "../src/base/shell";
 import * as pulumi from "./sdk/pulumi";
 import { bindToPlan, readProgramSources } from "./confirmed";
 import { evaluateForPulumi, rethrowForPulumi } from "./inputs";
-import { withStackRecipients } from "../src/backups/components/backups";
+import { withStackRecipients } from "../src/backups/components";
 import { readGuestKeySecrets, warnOfStrayGuestKeys } from "./guestKeys";
 import { withStackMacs } from "./macs";
 import { findLargeLinkedTrees } from "./project/links";

@@ -2,8 +2,8 @@
 import { recoverabilityInput } from "../src/contract/lifetime";
 import { K0S_DATA_DIRECTORY, ROLES_WITHOUT_CLUSTER } from "../src/contract/names";
 import type { ClusterConfig, HostConfig } from "../src/contract/resources/config";
-import { clusterBackupRecipients } from "../src/backups/site/recipients";
-import { giteaPvcInSite } from "../src/pvcs/site/giteaPvc";
+import { clusterBackupRecipients } from "../src/backups/site";
+import { giteaPvcInSite } from "../src/pvcs/site";
 import type { HypervisorModel, SiteModel, VmModel } from "../src/site/model";
 import { siteTraits } from "../src/site/traits";
 

@@ -17,8 +17,11 @@
  * need 10,000 edges for 100 VMs. So each VM waits for the slowest closure, or for an unreachable
  * host.
  */
-import { registerBackups, requireBackupSetup } from "../src/backups/components/backups";
-import { registerFirstBackups } from "../src/backups/components/firstBackups";
+import {
+  registerBackups,
+  requireBackupSetup,
+  registerFirstBackups,
+} from "../src/backups/components";
 import { packageVersion } from "../src/base/version";
 import { COMPONENT_PREFIX } from "../src/contract/components";
 import type { SiteModel } from "../src/site/model";

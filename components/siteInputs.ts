@@ -1,5 +1,5 @@
 /** The arguments of a `Site`, and those of its provider. */
-import { earlierBackupsArgs } from "../src/backups/components/backups";
+import { earlierBackupsArgs } from "../src/backups/components";
 import type { FlakeOutput } from "../src/evaluation/evaluate";
 import type { SiteModel } from "../src/site/model";
 import type { SiteGitOps } from "./gitops/gitOps";

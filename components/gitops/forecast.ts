@@ -8,7 +8,7 @@ import { ownCommand } from "../../src/contract/commands";
 import { errorText } from "../../src/contract/errors";
 import type { FluxPlan } from "../../src/contract/fluxPlan";
 import { fluxPlanLines } from "../../src/contract/fluxPlanText";
-import type { PvcRename } from "../../src/pvcs/contract/renames";
+import type { PvcRename } from "../../src/pvcs/contract";
 import { forecast, forecastWithoutCommit } from "../../src/gitops/forecast/forecast";
 import type { FluxForecast } from "../../src/gitops/forecast/forecast";
 import type { FluxTreeReading } from "../../src/gitops/forecast/versions";

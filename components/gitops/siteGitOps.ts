@@ -9,11 +9,11 @@
  * The files of `gitops.flux.bootstrap` can take the place of each.
  */
 import { z } from "zod";
-import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../src/backups/contract/backups";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../src/backups/contract";
 import { pulumiCommand } from "../../src/contract/commands";
 import { siteTraits } from "../../src/site/traits";
 import * as pulumi from "../sdk/pulumi";
-import { findK8upFiles } from "../../src/backups/gitops/k8up";
+import { findK8upFiles } from "../../src/backups/gitops";
 import type { GitOpsModel } from "../../src/site/gitops/model";
 import type { GiteaAdminLogin } from "../../src/gitops/bootstrap/gitServer";
 import type { ClusterSecrets, PushedGitOpsTree, SiteGitOps } from "./gitOps";

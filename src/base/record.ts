@@ -1,7 +1,7 @@
 /** Parses ownership records of a host. Pure. */
 import { z } from "zod";
 import { fromJson } from "../contract/json";
-import { vmIdentitySchema } from "../recovery/contract/vmMarks";
+import { vmIdentitySchema } from "../recovery/contract";
 import { vmAddressesSchema } from "./addresses";
 import { ProviderError } from "./errors";
 

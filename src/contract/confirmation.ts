@@ -21,8 +21,8 @@
  * drift.
  */
 import { z } from "zod";
-import { deletedPvcSchema } from "../pvcs/contract/deletedPvcs";
-import type { DeletedPvc } from "../pvcs/contract/deletedPvcs";
+import { deletedPvcSchema } from "./deletedPvcs";
+import type { DeletedPvc } from "./deletedPvcs";
 
 /** The environment variable with the path of the file. Unset: Pulumi runs without the CLI. */
 export const CONFIRMATION_FILE_ENV = "PULUMI_MICROVM_CONFIRMATION";

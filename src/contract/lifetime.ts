@@ -2,7 +2,7 @@
  * Reads the inputs that say how long a stack lasts, as values that say what to do. Resources read
  * these values, and never ask whether the stack is a temporary cluster. Pure.
  */
-import { parseTemporaryStackName } from "../temporaryClusters/contract/stackNames";
+import { parseTemporaryStackName } from "../temporaryClusters/contract";
 
 /** The input of `Backups`, and of the cluster in the provider's configuration. */
 export const recoverabilityInput = (isRecoverable: boolean): { isTemporary: boolean } => ({

@@ -6,7 +6,7 @@
 import { z } from "zod";
 import { planBasisSchema } from "./confirmation";
 import { questionSchema } from "./consent";
-import { pvcLossSchema } from "../pvcs/contract/deletedPvcs";
+import { pvcLossSchema } from "./deletedPvcs";
 import { fluxPlanSchema } from "./fluxPlan";
 import { fromJson, isJsonMap } from "./json";
 

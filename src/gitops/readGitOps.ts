@@ -12,7 +12,7 @@ import { checkFluxCanDecrypt } from "./decryption";
 import { publicGiteaWarning } from "./bootstrap/publicGitea";
 import { fluxStartWarnings } from "./bootstrap/needs";
 import type { SiteTopology } from "./fit/facts";
-import { sharedStorageFaults } from "../temporaryClusters/gitops/sharedStorage";
+import { sharedStorageFaults } from "../temporaryClusters/gitops";
 import type { FluxTreeReading } from "./forecast/versions";
 import { brokenRefWarnings, alreadyReportedRefs, sourceRefLocator } from "./references";
 import type { Disks } from "./releases/cephDisks";

@@ -2,12 +2,15 @@
 import { NOT_NEEDED, asRead, asUnread, knownValue, recordGaps, takeReading } from "../base/reading";
 import type { Reading, UnreadPart } from "../base/reading";
 import { within } from "../base/wait";
-import { isOnRbd, locatePvcs } from "../pvcs/clients/location";
-import type { PvcStatus } from "../pvcs/clients/location";
-import type { VolumeDirectory } from "../pvcs/clients/directories";
-import { withLikelyPvcs } from "../pvcs/clients/directoryOwners";
-import { UNKNOWN_VOLUME_DATA, observeLocalData } from "../pvcs/clients/localData";
-import type { VolumeData, WorkerDisks } from "../pvcs/clients/localData";
+import {
+  isOnRbd,
+  locatePvcs,
+  withLikelyPvcs,
+  UNKNOWN_VOLUME_DATA,
+  observeLocalData,
+  listOwedData,
+} from "../pvcs/clients";
+import type { PvcStatus, VolumeDirectory, VolumeData, WorkerDisks } from "../pvcs/clients";
 import {
   APP_LISTS,
   CLUSTER_WIDE_LISTS,
@@ -17,9 +20,8 @@ import {
 import type { TerminatingPvc, TerminatingObject } from "../clients/apps/terminating";
 import { findUnreadyWorkloads, listAllWorkloads } from "../clients/apps/unready";
 import type { UnreadyWorkload } from "../clients/apps/unready";
-import { needsNoBackup, readBackupSettings } from "../backups/clients/installation";
-import type { InstalledBackups } from "../backups/clients/installation";
-import type { PvcBackups } from "../backups/clients/judge";
+import { needsNoBackup, readBackupSettings } from "../backups/clients";
+import type { InstalledBackups, PvcBackups } from "../backups/clients";
 import { ANSWER_SECONDS } from "../clients/host/guest";
 import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";
@@ -33,17 +35,16 @@ import {
   pvcTitle,
 } from "../clients/kube/volumes";
 import type { PersistentVolume } from "../clients/kube/volumes";
-import { listOwedData } from "../pvcs/clients/owed/records";
-import type { OwedData } from "../pvcs/contract/owedData";
+import type { OwedData } from "../pvcs/contract";
 import type { ClusterMember } from "../contract/resources/config";
-import { observePvcBackups, observeDailyCheck } from "../backups/observation/pvcBackups";
-import type { DailyCheck } from "../backups/observation/pvcBackups";
+import { observePvcBackups, observeDailyCheck } from "../backups/observation";
+import type { DailyCheck } from "../backups/observation";
 import type { ReadContext } from "./connections";
 import { observeDiskReports } from "./diskReports";
 import type { MemberDiskReport } from "./diskReports";
 import { findMendedMembers } from "./mendedMembers";
 import { openWorkerDisks } from "./workerDisks";
-import { findStrayDirectories } from "../pvcs/observation/directories";
+import { findStrayDirectories } from "../pvcs/observation";
 import { pendingMemberMoves } from "./guests";
 import { observeStalls } from "./stalls";
 import type { MemberStall } from "./stalls";

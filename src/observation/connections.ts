@@ -1,6 +1,5 @@
 /** The connections of one process to a site. Each machine has one connection and one probe. */
-import type { StoredSnapshot } from "../backups/clients/receipts";
-import type { BucketAccess } from "../backups/clients/restic";
+import type { StoredSnapshot, BucketAccess } from "../backups/clients";
 import { ClusterClient } from "../clients/k0s/access";
 import type { MemberConnector } from "../clients/k0s/access";
 import { K0sGuest } from "../clients/k0s/k0sGuest";

@@ -10,10 +10,10 @@ import type { WireMap } from "../base/wire";
 import type { HostFacts } from "../clients/host/facts/hostFacts";
 import { readAppsStatus } from "./apps";
 import type { AppsStatus } from "./apps";
-import { listBackups } from "../backups/observation/clusterBackups";
-import type { ClusterBackup } from "../backups/observation/clusterBackups";
+import { listBackups } from "../backups/observation";
+import type { ClusterBackup } from "../backups/observation";
 import type { ReadContext } from "./connections";
-import { hasRecoveryRecord } from "../recovery/observation/record";
+import { hasRecoveryRecord } from "../recovery/observation";
 import { isApiStopped } from "./stoppedCluster";
 
 /** A file system of a hypervisor that has images. */

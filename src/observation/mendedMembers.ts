@@ -1,6 +1,6 @@
 /** Looks again at the members that the daily check has found down. */
 import { z } from "zod";
-import type { WorkerDisks } from "../pvcs/clients/localData";
+import type { WorkerDisks } from "../pvcs/clients";
 import type { K0sState } from "../clients/k0s/observed";
 import { ONE_PAGE } from "../clients/kube/objectClient";
 import type { ObjectApi } from "../clients/kube/objectClient";

@@ -1,7 +1,7 @@
 /** Reads the disks of the workers through their guests, to find the data of local volumes. */
 import { takeReading } from "../base/reading";
 import { within } from "../base/wait";
-import type { WorkerDisks } from "../pvcs/clients/localData";
+import type { WorkerDisks } from "../pvcs/clients";
 import type { GuestFacts } from "../clients/host/facts/guestFacts";
 import type { MachineClient } from "../clients/host/host";
 import type { Call } from "../clients/host/operation";

@@ -1,5 +1,5 @@
 /** The site file as a draft: each default is filled in, and each reference is resolved. Pure. */
-import type { NumberedCluster } from "../temporaryClusters/contract/stackNames";
+import type { NumberedCluster } from "../temporaryClusters/contract";
 import { familyIp } from "../contract/ip";
 import { resolveCluster } from "./cluster/resolve";
 import { TEMPORARY_CLUSTER_KEYS } from "../temporaryClusters/site/schema";

@@ -3,7 +3,7 @@ import { ipFamily, isUsableIp } from "../contract/ip";
 import { sortJsonKeys } from "../contract/json";
 import { isController, isWorker } from "../contract/names";
 import { vrrpRouterId, vrrpPassword } from "./cluster/virtualIp";
-import { clusterBackupRecipients } from "../backups/site/recipients";
+import { clusterBackupRecipients } from "../backups/site";
 import type { ClusterModel, HypervisorModel, SiteModel, VmModel, VolumeModel } from "./model";
 import { siteTraits } from "./traits";
 

@@ -4,13 +4,10 @@ import { parseDocument } from "yaml";
 import { tryReadFile } from "../base/files";
 import { findProjectFile, shownPath, siteFileOf } from "../base/project";
 import { findSecondSiteFile, siteFilesByStack } from "../base/stackFiles";
-import {
-  parseTemporaryStackName,
-  temporaryStackName,
-} from "../temporaryClusters/contract/stackNames";
-import type { NumberedCluster } from "../temporaryClusters/contract/stackNames";
+import { parseTemporaryStackName, temporaryStackName } from "../temporaryClusters/contract";
+import type { NumberedCluster } from "../temporaryClusters/contract";
 import { unlessThrown } from "../contract/errors";
-import { normalizeBucketAddress, withClusterFingerprint } from "../backups/site/bucket";
+import { normalizeBucketAddress, withClusterFingerprint } from "../backups/contract";
 import { compareWithOtherSites } from "../temporaryClusters/site/otherSites";
 import { hasTemporaryClustersKey, loadSiteWithWarnings, tryLoadSites } from "./load";
 import type { LoadedSite } from "./load";

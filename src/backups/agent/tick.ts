@@ -7,7 +7,7 @@ import { isBackupFromFuture, volumeDataSince } from "../clients/history";
 import type { InstalledBackups } from "../clients/installation";
 import { listReadyNodes } from "../clients/placement";
 import { listBackupAttempts } from "../clients/receipts";
-import { lastScheduledRun, nextScheduledRun } from "../clients/schedule";
+import { lastScheduledRun, nextScheduledRun } from "../../base/cron";
 import type { PvcToBackUp } from "./attempt";
 import { backUpWorkerPvcs } from "./backup";
 import { runDailyCheck } from "./check/check";

@@ -27,7 +27,7 @@ import type { InstalledBackups } from "./installation";
 import { BACKUP_FAULTS, isSnapshotIncomplete } from "./receipts";
 import type { BackupAttempt, StoredSnapshot } from "./receipts";
 import { followPvcRenames } from "./renames";
-import { nextScheduledRun } from "./schedule";
+import { nextScheduledRun } from "../../base/cron";
 
 /** How long a backup or a check may take after its time. */
 export const BACKUP_GRACE_MS = DAY_MS / 4;

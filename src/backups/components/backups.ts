@@ -9,7 +9,7 @@ import { list } from "../../contract/plural";
 import type { ResourceInputs } from "../../contract/resources";
 import { stopsApi } from "../../contract/stoppedCluster";
 import { ageRecipientsOf } from "../../gitops/decryption";
-import { withClusterFingerprint } from "../site/bucket";
+import { withClusterFingerprint } from "../contract/bucket";
 import { clusterBackupRecipients } from "../site/recipients";
 import { listStoppedMembers } from "../site/stoppedMembers";
 import { giteaPvcInSite } from "../../pvcs/site/giteaPvc";

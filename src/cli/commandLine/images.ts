@@ -1,7 +1,7 @@
 /** The command for container images. */
 import type { Command } from "commander";
 import type { CliContext } from "./invocation";
-import { selectByHolder } from "./temporaryClusters";
+import { selectByHolder } from "../../temporaryClusters/cli";
 import { parseNonEmptyText } from "./values";
 
 export function addImageCommands(program: Command, { terminal, shared }: CliContext): void {

@@ -1,7 +1,7 @@
 /** The commands that maintain hosts and volumes. */
 import type { Command } from "commander";
 import type { PurgeOptions } from "../../commands/erase/purge";
-import { addReattachCommand } from "./pvcs";
+import { addReattachCommand } from "../../pvcs/cli";
 import type { CliContext } from "./invocation";
 import { collectOption } from "./values";
 

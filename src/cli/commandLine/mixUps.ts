@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { shellWord } from "../../base/shell";
 import { ownCommand } from "../../contract/commands";
 import { CliError, EXIT } from "../../commands/terminal/errors";
-import { parsePvcArgument } from "./pvcs";
+import { parsePvcArgument } from "../../pvcs/cli";
 
 /** Its output is a command line after `pulumi-microvm`. */
 type Counterpart = (operand: string) => string;

@@ -8,7 +8,7 @@
  */
 import { z } from "zod";
 import { FLUX_KIND_TABLE } from "../flux/view";
-import { holdsPvc } from "../../pvcs/clients/heldPvcs";
+import { holdsPvc } from "../../pvcs/clients";
 import { ONE_PAGE, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
 import { parsePod } from "../kube/objects";

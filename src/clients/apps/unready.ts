@@ -4,7 +4,7 @@ import { getOrCreate } from "../../contract/collections";
 import { kubeTitle } from "../helm/manifests";
 import { ONE_PAGE, isConditionTrue, parseKubeObject } from "../kube/objectClient";
 import type { KubeObject, ObjectApi } from "../kube/objectClient";
-import { isHolderPod } from "../../pvcs/clients/heldPvcs";
+import { isHolderPod, pinnedNodeName } from "../../pvcs/clients";
 import { labelSelectorSchema, parsePod, selects } from "../kube/objects";
 import { mainCauseOfObject, mainCauseOfPod } from "../readiness/reasons";
 import {
@@ -13,7 +13,6 @@ import {
   limitReadyPods,
   whyWorkloadNotReady,
 } from "../readiness/workloads";
-import { pinnedNodeName } from "../../pvcs/clients/cephReplicas";
 import { readSubstitutionMask } from "./secretValues";
 
 const KINDS = ["Deployment", "StatefulSet", "DaemonSet"];

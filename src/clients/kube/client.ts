@@ -1,7 +1,7 @@
 /** The API calls that change a cluster, and those of a drain. */
 import { z } from "zod";
 import type { Limits } from "../../base/wait";
-import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../contract/deletedPvcs";
 import { askForReplacement } from "./admission";
 import type { Admission } from "./admission";
 import type { KubeApiFailover } from "./controllers";
@@ -20,7 +20,7 @@ import type { PodWebhook } from "./podWebhooks";
 import { excludesStoppingNodes } from "./servicePools";
 import { listLoadBalancers } from "./services";
 import type { LoadBalancerService } from "./services";
-import { retainHeldVolumes } from "../../pvcs/clients/heldPvcs";
+import { retainHeldVolumes } from "../../pvcs/clients";
 import { listDeletedPvcs, listPersistentVolumes, patchObject } from "./volumes";
 import type { PersistentVolume } from "./volumes";
 

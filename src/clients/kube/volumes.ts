@@ -1,9 +1,9 @@
 /** PersistentVolumes and their PVCs. */
 import { z } from "zod";
-import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../contract/deletedPvcs";
 import { OWN_FIELD_MANAGER } from "../../contract/names";
-import { isScratchData } from "../../pvcs/contract/retention";
-import type { PvcLifetime } from "../../pvcs/contract/retention";
+import { isScratchData } from "../../pvcs/contract";
+import type { PvcLifetime } from "../../pvcs/contract";
 import { ONE_PAGE, parseKubeObject } from "./objectClient";
 import type { KubeObject, ObjectApi } from "./objectClient";
 import { labelRequirement, selects } from "./objects";

@@ -21,7 +21,7 @@ import { EXIT } from "../terminal/errors";
 import type { ExitCode } from "../terminal/errors";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { copyLoneBackups } from "../../backups/commands/secondHost";
+import { copyLoneBackups } from "../../backups/commands";
 import type { DeployedSite, StoppedDeployment } from "./deploy";
 import { listPlannedEffects } from "./effects";
 import { exitCodeOfFailedPreview } from "./preview";

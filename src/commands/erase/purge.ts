@@ -3,12 +3,12 @@ import { isUnanswered } from "../../base/errors";
 import { parseRecord } from "../../base/record";
 import { REMOVE_CLUSTER_REMEDY } from "../../base/remedies";
 import { parseUrn } from "../../base/urn";
-import { describeDirectory } from "../../pvcs/clients/directories";
+import { describeDirectory } from "../../pvcs/clients";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import { isProvisionedName } from "../../clients/kube/volumes";
 import { ownCommand, pulumiProjectCommand } from "../../contract/commands";
 import type { Context } from "../../provider/lifecycle/resource";
-import { eraseStrayDirectory, findErasableDirectory } from "../../pvcs/observation/directories";
+import { eraseStrayDirectory, findErasableDirectory } from "../../pvcs/observation";
 import { isApiStopped } from "../../observation/stoppedCluster";
 import { mayBeClusterMember } from "../../provider/commands/erase";
 import { protectsVolume } from "../../site/protection";
@@ -27,14 +27,10 @@ import { readRecordedState, withStackHosts } from "../stack/state";
 import type { StackState } from "../stack/state";
 import { CliError, EXIT, failUsage } from "../terminal/errors";
 import type { Terminal } from "../terminal/terminal";
-import { warnOfPvcData } from "../../pvcs/commands/erase/pvcData";
+import { warnOfPvcData, eraseReleasedVolume, findErasableVolume } from "../../pvcs/commands";
 import { confirmRemoval } from "./confirmRemoval";
-import {
-  namesOwnTemporaryCluster,
-  purgeTemporaryCluster,
-} from "../../temporaryClusters/commands/remove";
+import { namesOwnTemporaryCluster, purgeTemporaryCluster } from "../../temporaryClusters/commands";
 import { warnOfLastWrites } from "./lastWrites";
-import { eraseReleasedVolume, findErasableVolume } from "../../pvcs/commands/erase/releasedVolume";
 import { eraseVmData } from "./vmData";
 import type { PurgeTargetFlags } from "./vmData";
 import { refuseWantedOrphan } from "./wantedOrphan";

@@ -17,7 +17,7 @@ import { CliError, EXIT, failUsage } from "../terminal/errors";
 import { confirmByTypingName } from "../terminal/question";
 import type { StackFlags } from "../terminal/target";
 import type { Terminal } from "../terminal/terminal";
-import { warnOfPvcData } from "../../pvcs/commands/erase/pvcData";
+import { warnOfPvcData } from "../../pvcs/commands";
 import { warnOfLastWrites } from "./lastWrites";
 
 export interface PurgeTargetFlags extends StackFlags {

@@ -1,9 +1,9 @@
 /** `pulumi-microvm restart VM...`: shows the order of the restarts, asks, and restarts the VMs. */
 import { hasReason, isCheckError } from "../../base/errors";
 import { parseUrn } from "../../base/urn";
-import { keepDeletedPvcRemedy } from "../../pvcs/clients/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../pvcs/contract";
 import { ownCommand } from "../../contract/commands";
-import { describePvcLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss } from "../../contract/deletedPvcs";
 import { isController } from "../../contract/names";
 import { list } from "../../contract/plural";
 import { beginClusterReads } from "../../observation/earlyReads";

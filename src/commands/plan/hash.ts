@@ -10,7 +10,7 @@ import { isIgnoredPath, joinPropertyPath } from "../../base/diff";
 import { sha256 } from "../../base/hash";
 import { parseUrn } from "../../base/urn";
 import { CHECKOUT_SPECIFIC_INPUTS } from "../../contract/checkouts";
-import type { DeletedPvc } from "../../pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../contract/deletedPvcs";
 import type { FluxLoss } from "../../contract/fluxPlan";
 import type { Notice } from "../../contract/notices";
 import type { ResourceType } from "../../contract/resources";

@@ -1,5 +1,5 @@
 /** The result of a preview, in the terms of its reviewers. No text contains secrets. */
-import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
+import type { PvcLoss } from "../../contract/deletedPvcs";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import type { ClusterPlan, PackageChange, PlanEffect, ServiceOutage } from "../../contract/notices";
 import type { PlannedHostLoss } from "../stack/hostLoss/losses";

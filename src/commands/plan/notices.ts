@@ -1,7 +1,7 @@
 /** Sums up the provider's notices of a run: contract/notices.ts. Pure. */
 import { ownCommand } from "../../contract/commands";
-import { distinctPvcLosses } from "../../pvcs/contract/deletedPvcs";
-import type { PvcLoss } from "../../pvcs/contract/deletedPvcs";
+import { distinctPvcLosses } from "../../contract/deletedPvcs";
+import type { PvcLoss } from "../../contract/deletedPvcs";
 import { readNotices } from "../../contract/notices";
 import type { Notice, ClusterPlan, HostLeftoverKind, ServiceOutage } from "../../contract/notices";
 import { mergeOutages } from "../../contract/outages";

@@ -1,7 +1,7 @@
 /** Errors and warnings of a preview, and hosts that it could not read. Pure. */
 import { getOrCreate } from "../../contract/collections";
 import { ownCommand } from "../../contract/commands";
-import { describePvcLoss } from "../../pvcs/contract/deletedPvcs";
+import { describePvcLoss } from "../../contract/deletedPvcs";
 import { HOST_CHECK_NAMES } from "../../contract/names";
 import { UNREAD_CAUSES } from "../../contract/notices";
 import type { Notice } from "../../contract/notices";

@@ -21,7 +21,7 @@ import { checkLinuxBuilder } from "./doctor/builder";
 import { checkHostRequirements } from "./doctor/hosts";
 import { checkLocalMachine } from "./doctor/local";
 import { checkPulumiPlugins } from "./doctor/plugins";
-import { checkRecoveryTools } from "../../recovery/commands/doctor";
+import { checkRecoveryTools } from "../../recovery/commands";
 
 export interface DoctorFlags extends StackPlace, JsonFlag {
   site?: string;

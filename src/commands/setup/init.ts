@@ -7,7 +7,7 @@ import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { readStackSettings } from "../../base/stackSettings";
 import { isSiteModule } from "../../base/project";
-import { BACKUP_SECRETS } from "../../backups/contract/backups";
+import { BACKUP_SECRETS } from "../../backups/contract";
 import { pulumiProjectCommand } from "../../contract/commands";
 import type { SiteModel } from "../../site/model";
 import { siteTraits } from "../../site/traits";

@@ -33,7 +33,7 @@ import type { AppsStatus } from "../../observation/apps";
 import { listImageFileSystems } from "../../observation/data";
 import type { ImageFileSystem } from "../../observation/data";
 import { otherMachineError } from "../../observation/machineId";
-import { hasRecoveryRecord } from "../../recovery/observation/record";
+import { hasRecoveryRecord } from "../../recovery/observation";
 import { isApiStopped } from "../../observation/stoppedCluster";
 import { freeHostCapacity } from "../../provider/commands/hostChecks";
 import type { FreeHostCapacity } from "../../provider/commands/hostChecks";

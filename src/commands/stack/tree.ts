@@ -9,7 +9,7 @@ import {
   readFluxSubmodules,
 } from "../../../components/gitops/checks";
 import { exampleAgeKeyWarnings } from "../../../components/gitops/exampleKey";
-import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../backups/contract/backups";
+import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../../backups/contract";
 import { loadGitOps } from "../../gitops/readGitOps";
 import type { GitOpsReading, GitOpsSecrets, GitOpsInput } from "../../gitops/readGitOps";
 import { mapDisksByNode } from "../../gitops/releases/cephDisks";
@@ -18,7 +18,7 @@ import { findGitRoot } from "../../gitops/tree/artifact";
 import { PROGRAMS } from "../../gitops/tree/commands";
 import { isOfflineOrNoTool } from "../../gitops/tree/inputs";
 import type { FluxTree } from "../../gitops/tree/walk";
-import { findK8upFiles } from "../../backups/gitops/k8up";
+import { findK8upFiles } from "../../backups/gitops";
 import type { GitOpsModel } from "../../site/gitops/model";
 import type { SiteModel } from "../../site/model";
 import { readStackConfig } from "../pulumi/config";

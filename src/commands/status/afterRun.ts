@@ -7,7 +7,7 @@
 import type { Notice } from "../../contract/notices";
 import type { DataSurvey } from "../../observation/data";
 import { urnLabel } from "../pulumi/urn";
-import { giteaPvcInState } from "../../pvcs/commands/giteaPvc";
+import { giteaPvcInState } from "../../pvcs/commands";
 import type { StackState } from "../stack/state";
 import type { StackFlags } from "../terminal/target";
 import { NOTHING_OBSERVED } from "./findings/observedStack";

@@ -15,8 +15,13 @@ import {
   pvcTableRow,
   describeDailyCheck,
   describeLostPvcs,
-} from "../../pvcs/commands/status/pvcsText";
-import { mayHaveUnseenBackups } from "../../pvcs/commands/status/rows";
+  mayHaveUnseenBackups,
+  RELEASED_PV_COLUMNS,
+  lostVolumesText,
+  releasedVolumeRow,
+  describeReleasedRoom,
+  pvRetentionText,
+} from "../../pvcs/commands";
 import { siteTime } from "./findings/clock";
 import type { StackFinding } from "./findings/finding";
 import { isOnSkippedHost, unreadHypervisors } from "./findings/observedStack";
@@ -26,18 +31,11 @@ import type {
   ObservedStack,
   VmStatus,
 } from "./findings/observedStack";
-import { hasOneNextStep } from "../../recovery/commands/findings";
+import { hasOneNextStep } from "../../recovery/commands";
 import { driftedSiteKeys } from "./findings/resources";
 import type { ServiceStatus } from "./findings/services";
 import { formatFindingsAndVerdict } from "./findingsText";
 import { describeRowsLeftOut } from "./findings/folding";
-import {
-  RELEASED_PV_COLUMNS,
-  lostVolumesText,
-  releasedVolumeRow,
-  describeReleasedRoom,
-  pvRetentionText,
-} from "../../pvcs/commands/status/volumesText";
 
 /** Of a table that grows with the apps. The findings name what is wrong in the other rows. */
 const MAX_APP_ROWS = 20;

@@ -6,9 +6,9 @@
 import { z } from "zod";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { compareVersions, packageVersion } from "../../base/version";
-import type { StoredSnapshot } from "../../backups/clients/receipts";
-import { NO_REPOSITORY_CAUSE } from "../../backups/clients/resticErrors";
-import { toResticCredentials } from "../../backups/contract/backups";
+import { NO_REPOSITORY_CAUSE } from "../../backups/clients";
+import type { StoredSnapshot } from "../../backups/clients";
+import { toResticCredentials } from "../../backups/contract";
 import { COMPONENT_PREFIX } from "../../contract/components";
 import type { ResourceType } from "../../contract/resources";
 import { isResource, ownResourceType, selectResources } from "../pulumi/resources";

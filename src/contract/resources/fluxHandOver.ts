@@ -1,6 +1,6 @@
 /** The inputs and outputs of `FluxHandOver`. */
 import { z } from "zod";
-import { pvcRenamesField } from "../../pvcs/contract/renames";
+import { pvcRenamesField } from "../../pvcs/contract";
 import { kubeNameField, objectWritersField } from "./fields";
 import { SECRET_PROPERTIES } from "./secrets";
 

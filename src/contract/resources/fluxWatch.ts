@@ -1,6 +1,6 @@
 /** The inputs and outputs of `FluxWatch`. */
 import { z } from "zod";
-import { pvcRenamesField } from "../../pvcs/contract/renames";
+import { pvcRenamesField } from "../../pvcs/contract";
 
 export const inputs = z.object({
   cluster: z.string().min(1).describe("Name of the cluster."),

@@ -1,7 +1,7 @@
 /** The inputs and outputs of `GitSeed`. */
 import { z } from "zod";
 import { GIT_BRANCH_PATTERN, REPO_PATTERN } from "../gitops";
-import { pvcRenamesField } from "../../pvcs/contract/renames";
+import { pvcRenamesField } from "../../pvcs/contract";
 import { kubeNameField, localPathField } from "./fields";
 import { SECRET_PROPERTIES } from "./secrets";
 

@@ -1,9 +1,6 @@
 /** The further checks of a tree that temporary clusters apply. A permanent stack has none. */
 import type { SiteKind } from "../../site/traits";
-import {
-  findCommonFixedAddress,
-  findCommonPoolBlock,
-} from "../../temporaryClusters/gitops/addresses";
+import { findCommonFixedAddress, findCommonPoolBlock } from "../../temporaryClusters/gitops";
 
 interface TreeChecks {
   fixedAddressIssue: typeof findCommonFixedAddress;

@@ -13,7 +13,7 @@ import type { Json, JsonMap } from "../tree/json";
 import { kubeKey, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import type { Unread } from "../tree/walk";
-import { mountsPvc, valuesMountPvc } from "../../pvcs/gitops/workloads";
+import { mountsPvc, valuesMountPvc } from "./workloads";
 import type { FluxDraft, ForecastLoss } from "./draft";
 import {
   PVC_KIND,

@@ -18,7 +18,7 @@ import type { JsonMap } from "../tree/json";
 import { apiGroup, isIgnoredByFlux, hasMarker, isSecretAt, objectLabel } from "../tree/objects";
 import type { ObjectContent } from "../tree/objects";
 import { isSopsEncrypted } from "../tree/sops";
-import { STATEFUL_SET } from "../../pvcs/gitops/workloads";
+import { STATEFUL_SET } from "./workloads";
 import { FLUX_RACE_NOTE, cascade, forecastScaleDown, forecastUninstall } from "./deletions";
 import { dataAtRiskInUpgrade } from "./dependents";
 import { explainPoolOrder, fieldDifferences, isVersionBump, dryRunChanges } from "./details";

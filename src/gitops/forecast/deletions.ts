@@ -18,7 +18,7 @@ import type { Build } from "../tree/build";
 import type { JsonMap } from "../tree/json";
 import { kubeKey, objectLabel } from "../tree/objects";
 import { needOf, successorOf } from "./accidents";
-import { deletesPvcsWhenScaled, isPvcOfReplica } from "../../pvcs/gitops/workloads";
+import { deletesPvcsWhenScaled, isPvcOfReplica } from "./workloads";
 import {
   replicaPvcs,
   helmDeletableObjects,

@@ -7,7 +7,7 @@
 import { isTrueAt, listAt, textAt } from "../tree/json";
 import type { Json, JsonMap } from "../tree/json";
 import { apiGroup, hasMarker, kubeKey, labelOf } from "../tree/objects";
-import { deletesPvcsWhenScaled, isEphemeralPvc, isPvcOfReplica } from "../../pvcs/gitops/workloads";
+import { deletesPvcsWhenScaled, isEphemeralPvc, isPvcOfReplica } from "./workloads";
 import type { FluxDraft } from "./draft";
 import {
   PVC_KIND,

@@ -23,10 +23,10 @@
  */
 import { ApiFailure } from "../../clients/kube/failure";
 import type { KubeRequestSender } from "../../clients/kube/objectClient";
-import { listOwedData } from "../../pvcs/clients/owed/records";
+import { listOwedData } from "../../pvcs/clients";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { NO_CLUSTER_YET_NOTE, isFluxDeletion } from "../../contract/fluxPlanText";
-import type { PvcRename } from "../../pvcs/contract/renames";
+import type { PvcRename } from "../../pvcs/contract";
 import type { Build } from "../tree/build";
 import { textAt } from "../tree/json";
 import { isKustomization, kubeKey, labelOf, objectLabel } from "../tree/objects";
@@ -46,10 +46,8 @@ import {
   ownerOf,
 } from "./inventory";
 import { LiveCluster } from "./live";
-import { reviewOpenRenames } from "../../pvcs/gitops/renames/open";
-import { forecastRenames } from "../../pvcs/gitops/renames/renames";
-import type { OwedPvcs } from "../../pvcs/gitops/renames/renames";
-import { judgeLosses } from "../../pvcs/gitops/retention";
+import { reviewOpenRenames, forecastRenames, judgeLosses } from "../../pvcs/gitops";
+import type { OwedPvcs } from "../../pvcs/gitops";
 import { forecastTerminatingPvcs } from "./terminating";
 import {
   secretMask,

@@ -5,8 +5,8 @@
  * app goes on working. A later commit raises the app's image, so the pod ends, and the PVC goes.
  * The commit deletes nothing, but it loses data.
  */
-import { keepDeletedPvcRemedy } from "../../pvcs/clients/deletedPvcs";
-import { holdsPvc, isHolderPod } from "../../pvcs/clients/heldPvcs";
+import { keepDeletedPvcRemedy } from "../../pvcs/contract";
+import { holdsPvc, isHolderPod } from "../../pvcs/clients";
 import { parsePod } from "../../clients/kube/objects";
 import { errorText } from "../../contract/errors";
 import { DOCS } from "../../contract/manual";
@@ -14,7 +14,7 @@ import { list } from "../../contract/plural";
 import { listAt, textAt, textsAt } from "../tree/json";
 import type { JsonMap } from "../tree/json";
 import { kubeKey, labelOf, objectLabel } from "../tree/objects";
-import { isEphemeralPvc } from "../../pvcs/gitops/workloads";
+import { isEphemeralPvc } from "./workloads";
 import { installedManifests } from "./dependents";
 import type { FluxDraft, TouchedObject } from "./draft";
 import { HELM_RELEASE, NAMESPACE_KIND, PVC_KIND, idOf, isDataKind, isKind } from "./inventory";

@@ -14,8 +14,8 @@ import { findUnreadNewOwner } from "./accidents";
 import { isVersionBump } from "./details";
 import type { DeletionCause, FluxDraft, ForecastLoss } from "./draft";
 import { HELM_RELEASE, KUSTOMIZATION, KUSTOMIZE, NAMESPACE_KIND, idOf, isKind } from "./inventory";
-import { adviceOf } from "../../pvcs/gitops/retention";
-import type { JudgedLoss } from "../../pvcs/gitops/retention";
+import { adviceOf } from "../../pvcs/gitops";
+import type { JudgedLoss } from "../../pvcs/gitops";
 import type { GitDelivery } from "./versions";
 
 type Mask = (text: string) => string;

@@ -5,7 +5,7 @@ import type { ChangedObjects } from "../../clients/apps/changed";
 import type { FluxPlan } from "../../contract/fluxPlan";
 import { objectPlaceSchema } from "../../contract/runJudge";
 import type { RunStep } from "../../contract/runJudge";
-import { giteaPvcOfSeed } from "../../pvcs/observation/giteaSeed";
+import { giteaPvcOfSeed } from "../../pvcs/observation";
 import type { PlannedEffects } from "./compare";
 
 const TYPES_THAT_REMOVE_APPS = ["Seed", "GitSeed", "FluxHandOver", "K0sCluster"].map(

@@ -19,7 +19,7 @@ import {
   pvcTitle,
 } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
-import { RESTORING_PVC } from "../../backups/contract/pvcBackups";
+import { RESTORING_PVC } from "../../backups/contract";
 
 /** Nothing replaces a pod without a controller, and its plan has said so. */
 const BARE_POD = /^Pod /;

@@ -2,9 +2,7 @@
 import { PULUMI_PACKAGE_NAME } from "../../contract/names";
 import { withPulumiLifecycle } from "../lifecycle/lifecycle";
 import type { ResourceHandler } from "../lifecycle/resource";
-import { backupsResource } from "../../backups/provider/resources";
-import { firstBackupsResource } from "../../backups/provider/resources/first";
-import { siteBackupResource } from "../../backups/provider/resources/site";
+import { backupsResource, firstBackupsResource, siteBackupResource } from "../../backups/provider";
 import { k0sClusterResource } from "./k0sCluster";
 import { k0sNodeResource } from "./k0sNode";
 import { clusterApiResource } from "./clusterApi/clusterApi";
@@ -19,7 +17,7 @@ import { loadBalancerResource } from "./loadBalancer";
 import { microVmResource } from "./microVm";
 import { nixClosureResource } from "./nixClosure";
 import { nixosSystemResource } from "./nixosSystem";
-import { volumeRetentionResource } from "../../pvcs/provider/retention";
+import { volumeRetentionResource } from "../../pvcs/provider";
 import { volumeResource } from "./volume";
 
 const ALL = [

@@ -4,11 +4,11 @@
  * A pod that only a selector, an affinity or a local volume ties to its node is evicted, so that
  * the budgets of Ceph's OSDs hold. System-critical pods go last.
  */
-import { HOLDER_LABEL } from "../../backups/contract/backups";
+import { HOLDER_LABEL } from "../../backups/contract";
 import type { FaultAndRemedy } from "../../contract/faults";
 import { plural } from "../../contract/plural";
 import type { DrainConfig } from "../../contract/resources/config";
-import { isHolderPod } from "../../pvcs/clients/heldPvcs";
+import { isHolderPod } from "../../pvcs/clients";
 import { selects } from "../../clients/kube/objects";
 import type { DisruptionBudget, Pod } from "../../clients/kube/objects";
 import { isNetworkProbePod } from "../../clients/kube/networkProbe";

@@ -6,7 +6,7 @@
  */
 import { HOLDER_LABEL } from "../../backups/contract/backups";
 import { ownCommand } from "../../contract/commands";
-import type { DeletedPvc } from "../contract/deletedPvcs";
+import type { DeletedPvc } from "../../contract/deletedPvcs";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import type { Pod } from "../../clients/kube/objects";
 import { setRetainPolicy } from "./retain";

@@ -8,7 +8,7 @@
 import { isToRetain } from "../contract/retention";
 import { mapAt, textAt } from "../../gitops/tree/json";
 import type { JsonMap } from "../../gitops/tree/json";
-import { pvcLifetime } from "./workloads";
+import { pvcLifetime } from "../../gitops/forecast/workloads";
 import type { FluxDraft, ForecastLoss } from "../../gitops/forecast/draft";
 import { PVC_KIND, PV_KIND, idOf, isKind } from "../../gitops/forecast/inventory";
 import type { Ref } from "../../gitops/forecast/inventory";

@@ -6,7 +6,7 @@ import { read } from "../parse/keys";
 import type { Cursor } from "../parse/place";
 import { mapValue, optionalInModel, withDefault } from "../parse/value";
 import type { VmDraft } from "../vm/resolve";
-import { resolveBackup } from "../../backups/site/backup";
+import { resolveBackup } from "./backup";
 import { findApiForwardingHost } from "./front";
 import { API, CLUSTER_KEYS, DRAIN_SITE_KEYS, LOAD_BALANCER_KEYS, NETWORKS } from "./schema";
 

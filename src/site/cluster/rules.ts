@@ -8,7 +8,7 @@ import type { DraftValue } from "../parse/value";
 import type { SiteDraft } from "../resolve";
 import type { VmDraft } from "../vm/resolve";
 import { networkIssue } from "../network/rules";
-import { checkBackup } from "../../backups/site/backup";
+import { checkBackup } from "./backup";
 import { checkLoadBalancer } from "./loadBalancer";
 import { checkMemberReachability } from "./reachability";
 import type { ClusterDraft } from "./resolve";

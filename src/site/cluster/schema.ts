@@ -1,6 +1,6 @@
 /** The keys of `cluster`. */
 import { z } from "zod";
-import { nextScheduledRun } from "../../backups/clients/schedule";
+import { nextScheduledRun } from "../../base/cron";
 import { isAgePublicKey } from "../../contract/age";
 import { isIPv4 } from "../../contract/ip";
 import { fluxVariableSchema } from "../gitops/schema";
@@ -9,7 +9,7 @@ import { enumKey, defaulted, durationKey, flag, key, section } from "../parse/ke
 import { isDnsName, patternString, nameSchema, validatedString } from "../parse/scalars";
 import { spelled } from "../parse/spelling";
 import { cleanKey, validateSshKey } from "../parse/sshKeys";
-import { normalizeBucketAddress, validateBucketAddress } from "../../backups/site/bucket";
+import { normalizeBucketAddress, validateBucketAddress } from "../../backups/contract";
 import { mirrorsSchema, normalizeMirrors } from "./mirrors";
 import { MAX_SERVICE_IPS, expandIpRange, ipRangeSchema } from "./range";
 

@@ -3,7 +3,7 @@ import { ProviderError, errorText } from "../../../src/base/errors";
 import type { Admission } from "../../../src/clients/kube/admission";
 import { KubeClient } from "../../../src/clients/kube/client";
 import { NOTHING_CONFIRMED } from "../../../src/contract/confirmation";
-import type { DeletedPvc } from "../../../src/pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../../src/contract/deletedPvcs";
 import { planRestart, restartVms } from "../../../src/provider/commands/restart";
 import { drainHost } from "../../../src/provider/rollout/hostDrain";
 import { operatorOf } from "../../remedies/cluster/common";

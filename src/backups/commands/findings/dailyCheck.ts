@@ -8,7 +8,7 @@ import { knownRows, knownValue } from "../../../base/reading";
 import type { BackupCheckFault } from "../../clients/check";
 import { formatSnapshotTime, isBackupFromFuture } from "../../clients/history";
 import { BACKUP_GRACE_MS, judgeClusterBackup } from "../../clients/judge";
-import { nextScheduledRun } from "../../clients/schedule";
+import { nextScheduledRun } from "../../../base/cron";
 import { ownCommand } from "../../../contract/commands";
 import type { DailyCheck } from "../../observation/pvcBackups";
 import { BACKUP_CHECK, explainCheckFaults } from "./backupFaults";

@@ -3,7 +3,7 @@ import type { RepositoryState, Restic } from "../../clients/restic";
 import { resticCause } from "../../clients/resticErrors";
 import { ownCommand } from "../../../contract/commands";
 import { list } from "../../../contract/plural";
-import { BUCKET_IN_PATH } from "../../site/bucket";
+import { BUCKET_IN_PATH } from "../../contract/bucket";
 import { CliError, EXIT, failUsage } from "../../../commands/terminal/errors";
 import { askYesNo } from "../../../commands/terminal/question";
 import type { Terminal } from "../../../commands/terminal/terminal";

@@ -17,7 +17,7 @@ import {
   BACKUP_ADDRESS_REMEDY,
   normalizeBucketAddress,
   validateBucketAddress,
-} from "../../site/bucket";
+} from "../../contract/bucket";
 import type { BackupSiteKeys, SiteModel } from "../../../site/model";
 import { stackRepository } from "../../../site/stack";
 import type { StackSite } from "../../../site/stack";

@@ -7,7 +7,7 @@ import { withoutCommandMarks } from "../../../contract/commands";
 import { MAX_FLUX_CHANGES_SHOWN } from "../../../contract/fluxPlanText";
 import type { StackFinding } from "../../status/findings/finding";
 import { countFindings } from "../../status/findingsText";
-import { unretainedText } from "../../../pvcs/contract/retention";
+import { unretainedText } from "../../../pvcs/contract";
 import { restoreEngineMarks } from "../../terminal/advice";
 import { code, markdownLink } from "../../terminal/escape";
 import type { PreviewModel } from "../model";

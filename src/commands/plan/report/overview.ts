@@ -2,8 +2,8 @@
  * The overview at the top of a comment: one line for each thing that a reviewer must not miss, so
  * that deletions, restarts and blockers are always among the first lines. Pure.
  */
-import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/contract";
+import { describePvcLoss } from "../../../contract/deletedPvcs";
 import { formatFluxCounts, isFluxDeletion } from "../../../contract/fluxPlanText";
 import type { ClusterAction } from "../../../contract/notices";
 import { serviceOutageLines } from "../../../contract/outages";

@@ -1,12 +1,11 @@
 /** The result of a preview on a terminal. */
 import { isUserResourceUrn } from "../../../base/urn";
-import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy, unretainedText } from "../../../pvcs/contract";
+import { describePvcLoss } from "../../../contract/deletedPvcs";
 import { fluxDataLossLines, fluxPlanLines, isFluxDeletion } from "../../../contract/fluxPlanText";
 import { plannedEffectLines } from "../../../contract/planLines";
 import type { MachineLine } from "../../../contract/planLines";
 import { isComponentUrn } from "../../pulumi/urn";
-import { unretainedText } from "../../../pvcs/contract/retention";
 import { safeLine } from "../../terminal/escape";
 import type { Terminal } from "../../terminal/terminal";
 import type { PlannedMachine, MachineEffect, PreviewModel, PlanProblem } from "../model";

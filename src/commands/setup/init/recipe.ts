@@ -7,17 +7,17 @@ import type { Path } from "../../../site/parse/issues";
 import {
   isTemporaryWorkflow,
   temporaryRecipe,
-} from "../../../temporaryClusters/commands/init/recipe";
-import { requestedClusterCount } from "../../../temporaryClusters/commands/init/request";
-import type { RecipeFlags } from "../../../temporaryClusters/commands/init/request";
+  requestedClusterCount,
+} from "../../../temporaryClusters/commands";
+import type { RecipeFlags } from "../../../temporaryClusters/commands";
 import type { RecipeSteps, SiteRecipe } from "./recipeTypes";
 
-export { RECIPE_KEY_COMMENTS } from "../../../temporaryClusters/commands/init/recipe";
 export {
+  RECIPE_KEY_COMMENTS,
   checkRecipeFlags,
   defaultStackName,
   requireOwnStacks,
-} from "../../../temporaryClusters/commands/init/request";
+} from "../../../temporaryClusters/commands";
 export type { RecipeFlags, RecipeSteps, SiteRecipe };
 
 export const PERMANENT_RECIPE: SiteRecipe = {

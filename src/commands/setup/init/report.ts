@@ -4,7 +4,7 @@ import { addTargetToCommands } from "../../../base/advice";
 import { shellWord } from "../../../base/shell";
 import { ownCommand } from "../../../contract/commands";
 import { withRemedyBelow } from "../../../contract/faults";
-import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../../backups/contract/firstBackups";
+import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../../backups/contract";
 import { rangeText } from "../../../contract/loadBalancer";
 import { DOCS } from "../../../contract/manual";
 import type { AddressSpread } from "../../../site/traits";

@@ -4,7 +4,7 @@
  * A virtual IP, a DNS name or a load balancer counts as kept while a controller runs.
  */
 import { isController, isWorker } from "../../../contract/names";
-import type { DailyCheck } from "../../../backups/observation/pvcBackups";
+import type { DailyCheck } from "../../../backups/observation";
 import type { ClusterBackupsSeen } from "../../../observation/data";
 import type { Layout, LayoutMember } from "./layout";
 

@@ -5,7 +5,7 @@ import {
   isDiskWatchSilent,
   nameUnsavedPaths,
 } from "../../../clients/kube/diskReport";
-import { BACKUP_ANNOTATION } from "../../../backups/contract/backups";
+import { BACKUP_ANNOTATION } from "../../../backups/contract";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { plural, shortList } from "../../../contract/plural";

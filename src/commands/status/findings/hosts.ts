@@ -1,11 +1,11 @@
 /** The findings about hypervisors. An unreachable one is said once, with what follows. Pure. */
 import { knownRows } from "../../../base/reading";
 import { LAST_WRITES_REMEDY, NEW_HOST_KEY_REMEDY, goneHostRemedy } from "../../../base/remedies";
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/clients";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list, shortList } from "../../../contract/plural";
-import { clusterBackupTime } from "../../../backups/commands/findings/clusterBackups";
+import { clusterBackupTime } from "../../../backups/commands";
 import { MAX_FINDING_NAMES, asFault, asNote, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { HypervisorStatus, ObservedStack } from "./observedStack";

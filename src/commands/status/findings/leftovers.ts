@@ -1,13 +1,13 @@
 /** Finds what the disks have of this stack, and the state or the cluster lacks. Pure. */
 import { knownRows } from "../../../base/reading";
-import type { PvcStatus } from "../../../pvcs/clients/location";
-import { adviseOnDirectories, describeDirectory } from "../../../pvcs/clients/directories";
+import { adviseOnDirectories, describeDirectory } from "../../../pvcs/clients";
+import type { PvcStatus } from "../../../pvcs/clients";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { shortList } from "../../../contract/plural";
 import { purgeOrphansCommand } from "../../stack/orphans";
 import { foldRows, selectShown } from "./folding";
-import { pvcRowNames } from "../../../pvcs/commands/status/rows";
+import { pvcRowNames } from "../../../pvcs/commands";
 import { MAX_FINDING_NAMES, asWarning } from "./finding";
 import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";

@@ -7,11 +7,11 @@
 import {
   findPvcBackupFaults,
   findUnsavedPvcs,
-} from "../../../backups/commands/findings/pvcBackups";
-import { findPvcDataFaults } from "../../../pvcs/commands/status/findings";
+  findClusterBackupFaults,
+  findDailyCheckFaults,
+} from "../../../backups/commands";
+import { findPvcDataFaults } from "../../../pvcs/commands";
 import { findWrongClock, siteTime } from "./clock";
-import { findClusterBackupFaults } from "../../../backups/commands/findings/clusterBackups";
-import { findDailyCheckFaults } from "../../../backups/commands/findings/dailyCheck";
 import { findFullHostDisks } from "./disks";
 import { FINDING_SEVERITIES } from "./finding";
 import type { StackFinding } from "./finding";
@@ -20,7 +20,7 @@ import { findHostTroubles } from "./hosts";
 import { findAbandonedDisks, findLeftovers, findStrayData } from "./leftovers";
 import type { ObservedStack } from "./observedStack";
 import { findFailedReads } from "./reads";
-import { deferRemedies, findOpenRecovery } from "../../../recovery/commands/findings";
+import { deferRemedies, findOpenRecovery } from "../../../recovery/commands";
 import {
   findAppTroubles,
   findPendingWork,

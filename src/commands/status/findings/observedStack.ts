@@ -11,7 +11,7 @@ import type { ResourceType } from "../../../contract/resources";
 import type { ClusterConfig } from "../../../contract/resources/config";
 import type { AppsStatus } from "../../../observation/apps";
 import type { ClusterBackupsSeen, ImageFileSystem } from "../../../observation/data";
-import type { HeldBackVm } from "../../../recovery/observation/heldBackVms";
+import type { HeldBackVm } from "../../../recovery/observation";
 import type { FreeHostCapacity } from "../../../provider/commands/hostChecks";
 import { parseSize } from "../../../site/parse/units";
 import { OWN_TOKEN_PREFIX, isResource, viewResource } from "../../pulumi/resources";

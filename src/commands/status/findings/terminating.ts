@@ -1,7 +1,7 @@
 /** The findings about objects that are stuck in their deletion. Pure. */
 import { knownRows } from "../../../base/reading";
 import type { TerminatingPvc, TerminatingObject } from "../../../clients/apps/terminating";
-import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/contract";
 import { DOCS } from "../../../contract/manual";
 import { capList, plural, shortList } from "../../../contract/plural";
 import { MAX_FINDING_NAMES, asFault, asWarning } from "./finding";

@@ -31,7 +31,7 @@ import { nodesExpectedDown } from "../member/view";
 import { applyFluxBootstrap, observeFluxBootstrap } from "./bootstrap";
 import { awaitFluxChildren } from "./children";
 import { guardFromPruning } from "./pruneGuard";
-import { completeRenames, settledRenames } from "../../../pvcs/provider/renames";
+import { completeRenames, settledRenames } from "../../../pvcs/provider";
 import { fluxKubeApi, reportFlux, reportFluxAfterUp, describeFluxTrouble } from "./report";
 import {
   fluxSyncParts,

@@ -5,12 +5,12 @@ import { listFluxDeployments, readFlux, gitRepositoryForPath } from "../../../cl
 import { getPvc, splitPvcTitle } from "../../../clients/kube/volumes";
 import { withRemedyBelow } from "../../../contract/faults";
 import { DOCS } from "../../../contract/manual";
-import type { PvcRename } from "../../../pvcs/contract/renames";
+import type { PvcRename } from "../../../pvcs/contract";
 import { declaration } from "../../../contract/resources/fluxWatch";
 import type { Inputs, State } from "../../../contract/resources/fluxWatch";
 import { isApiStopped } from "../../../observation/stoppedCluster";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
-import { beginRenames, completeRenames, settledRenames } from "../../../pvcs/provider/renames";
+import { beginRenames, completeRenames, settledRenames } from "../../../pvcs/provider";
 import { fluxKubeApi, reportFlux, warnOfTroubles } from "./report";
 import { withFluxApiErrors } from "./sync";
 

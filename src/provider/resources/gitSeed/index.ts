@@ -13,7 +13,7 @@ import { within } from "../../../base/wait";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { findLossByFluxPrune } from "../flux/loss";
-import { beginRenames, completeRenames, settledRenames } from "../../../pvcs/provider/renames";
+import { beginRenames, completeRenames, settledRenames } from "../../../pvcs/provider";
 import { requestFluxFetch, readFluxSync, suspendedError, withFluxApiErrors } from "../flux/sync";
 import type { SyncObjects } from "../flux/sync";
 import { LOOK_SECONDS, mayGitNodeBeDown } from "./node";

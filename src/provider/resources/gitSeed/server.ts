@@ -11,7 +11,7 @@ import type { Context } from "../../lifecycle/resource";
 import type { Inputs } from "../../../contract/resources/gitSeed";
 import { vmNameLookup } from "../../../base/clusterConfig";
 import { DOCS } from "../../../contract/manual";
-import { findGiteaVolumeFault, nodePinnedInValues } from "../../../pvcs/provider/gitea/canStart";
+import { findGiteaVolumeFault, nodePinnedInValues } from "../../../pvcs/provider";
 import { LOOK_SECONDS, mayGitNodeBeDown } from "./node";
 
 /** Runs the work with the Git server, and closes its connection. */

@@ -15,14 +15,14 @@ import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE, toPropertyMap } from "../../../base/wire";
 import { hypervisorNameField } from "../../../contract/resources/placement";
 import { requireMachineId } from "../../../observation/machineId";
-import { removeRecoveryRecordsFrom } from "../../../recovery/observation/record";
+import { removeRecoveryRecordsFrom } from "../../../recovery/observation";
 import { parseImportedInputs, notAnId } from "../shared/fields";
 import { otherTenancies, recordedTakeovers } from "./hostRecords";
 import {
   checkTenancyKind,
   refuseLeaseBlockingStack,
   refuseLeaseOverOldData,
-} from "../../../temporaryClusters/provider/leaseRefusals";
+} from "../../../temporaryClusters/provider";
 import { describeDestroy, describeErasure, releaseOrEraseHost } from "./onDestroy";
 import { shortageAtStart, collectHostDemand } from "./demand";
 import { isFormerName } from "../shared/renamed";

@@ -9,7 +9,7 @@ import { withKubeErrors } from "../../../clients/kube/failure";
 import { hostNameByAddress, isMemberHealthy } from "../../../clients/k0s/observed";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate } from "../shared/slots";
-import { refuseLeaveOfUnreplicated } from "../../../pvcs/provider/cutOff";
+import { refuseLeaveOfUnreplicated } from "../../../pvcs/provider";
 import { abortControllerJoin, probeAndLeaveCluster } from "../k0sNode/leave";
 import type { LeavingMember } from "../k0sNode/leave";
 import type { Inputs } from "../../../contract/resources/k0sCluster";

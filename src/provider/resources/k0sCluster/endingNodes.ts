@@ -6,13 +6,14 @@ import { isWorker } from "../../../contract/names";
 import type { Inputs } from "../../../contract/resources/k0sCluster";
 import type { Context } from "../../lifecycle/resource";
 import { ifClusterAnswers } from "../member/drainCheck";
-import { adviseToMovePvcs, selectUnreplicated } from "../../../pvcs/provider/unreplicated";
 import {
+  adviseToMovePvcs,
+  selectUnreplicated,
   HOST_NAME_LABEL,
   findCutOffVolumes,
   listPinnedVolumes,
   namePinnedPvcs,
-} from "../../../pvcs/provider/pinnedVolumes";
+} from "../../../pvcs/provider";
 import { membersOfLastUpdate } from "../member/view";
 
 export function refuseEndingNodesWithData(

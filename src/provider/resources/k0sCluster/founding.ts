@@ -6,7 +6,7 @@ import { ProviderError, hasReason } from "../../../base/errors";
 import { FORGOTTEN_HOST_REMEDY } from "../../../base/remedies";
 import { makeOwnershipRecord, stackOwnership } from "../../../base/ownership";
 import type { Context } from "../../lifecycle/resource";
-import { requireConsentToNewCluster } from "../../../backups/provider/newClusterGuard";
+import { requireConsentToNewCluster } from "../../../backups/provider";
 import { getsOurUnit, willSystemChange, isMemberImported, planClusterSteps } from "./plan";
 import { apiReady, findClusterFounder, etcdPeerAddresses, withData } from "../member/view";
 import type { ClusterView, ControllerState } from "../member/view";

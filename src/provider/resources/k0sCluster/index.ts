@@ -59,13 +59,12 @@ import {
   refuseBackupByImportedVm,
   makeFirstBackup,
   refuseUpgradeWithoutKey,
-} from "../../../backups/provider/beforeUpgrade";
+} from "../../../backups/provider";
 import { describeRemovedApis, removedApisInUse } from "./health";
 import { warnOfClusterLock } from "../member/lockWarning";
 import { reportOutages, unlessInSite } from "../member/outages";
 import { K0S_RESTART_NOTE, isResumableK0sStop } from "../member/data";
-import { finishClusterRestore } from "../../../recovery/provider/endRestore";
-import { storeDataOfRecovery } from "../../../recovery/provider/plannedData";
+import { finishClusterRestore, storeDataOfRecovery } from "../../../recovery/provider";
 
 /**
  * Reads the controllers again. One that did not answer before may now show data of another cluster.

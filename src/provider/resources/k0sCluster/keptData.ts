@@ -12,7 +12,7 @@ import type { Context } from "../../lifecycle/resource";
 import { isResumableK0sStop } from "../member/data";
 import { readK0sMember } from "../member/view";
 import type { ClusterView, ControllerState, MemberInputs } from "../member/view";
-import { requireConsentToNewCluster } from "../../../backups/provider/newClusterGuard";
+import { requireConsentToNewCluster } from "../../../backups/provider";
 import { reportClusterPlan, describeResume } from "./plan";
 import type { Report } from "./plan";
 import { refuseUnfitClusterData } from "./refusals";

@@ -18,7 +18,7 @@ import { CORDON_ANNOTATION } from "../../rollout/drain";
 import { forecastDrain } from "../../rollout/drainForecast";
 import { podName } from "../../rollout/podRules";
 import { nameUnsavedPaths, parseDiskReport } from "../../../clients/kube/diskReport";
-import { FORMER_RECLAIM_LABEL } from "../../../pvcs/contract/retention";
+import { FORMER_RECLAIM_LABEL } from "../../../pvcs/contract";
 import { DOCS } from "../../../contract/manual";
 import type { TargetNode } from "../../../clients/kube/podPlacement";
 import { finalizerText, objectsWithFinalizers } from "../k0sNode/finalizers";
@@ -31,14 +31,14 @@ import {
   reportDrainForecast,
 } from "../member/drainCheck";
 import { reportEndingPods } from "../member/endingPods";
-import { refuseLeaveWithData } from "../../../pvcs/provider/unreplicated";
 import {
+  refuseLeaveWithData,
   HOST_NAME_LABEL,
   fitsNodeLabels,
   hasBoundPvc,
   listPinnedVolumes,
   canVolumeMove,
-} from "../../../pvcs/provider/pinnedVolumes";
+} from "../../../pvcs/provider";
 import { readK0sMember, membersOfLastUpdate } from "../member/view";
 import type { Named } from "./stop";
 

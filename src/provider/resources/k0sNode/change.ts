@@ -43,7 +43,7 @@ import { replaceStalePods, withPodSettingsRecord } from "./stalePods";
 import { isReady, listedOf } from "./state";
 import type { Inputs } from "./state";
 import { changeVm, vmChangeEffect, findVm, hasChange, losesNode, vmChange, secondsOf } from "./vm";
-import { ensureRecentBackup } from "../../../backups/provider/beforeUpgrade";
+import { ensureRecentBackup } from "../../../backups/provider";
 import { requireRunnerOnHost } from "../vm/refusals";
 
 /**

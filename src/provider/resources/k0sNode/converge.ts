@@ -10,7 +10,7 @@ import { undrainMovedMember } from "../../rollout/hostDrain";
 import { hasJoinedCluster, joinCluster } from "./join";
 import type { JoinedMember } from "./join";
 import { RANKS, inMemberSlot, changeMember, waitNodeBack, joinTask, recordMember } from "./change";
-import { reserveNameOfMember } from "../../../recovery/provider/nameHolder";
+import { reserveNameOfMember } from "../../../recovery/provider";
 import { recordLabelsInGuest, removeFormerNode, updateKubeNode } from "./nodeObject";
 import { refuseTakenAddress, refuseTakenHostName } from "./refusals";
 import { replaceStalePods } from "./stalePods";

@@ -21,7 +21,7 @@ import {
   refuseCutOffPvcs,
   refuseLeaveOfUnreplicated,
   warnOfJoinWithoutData,
-} from "../../../pvcs/provider/cutOff";
+} from "../../../pvcs/provider";
 import { probeAndLeaveCluster } from "./leave";
 import { warnOfReplacedLabels } from "./nodeObject";
 import {

@@ -1,9 +1,9 @@
 /** Reports in a plan what the end of pods would cost: PVCs that go, and pods that stay away. */
 import { ProviderError } from "../../../base/errors";
 import type { Call } from "../../../clients/host/operation";
-import { keepDeletedPvcRemedy } from "../../../pvcs/clients/deletedPvcs";
-import { describePvcLoss } from "../../../pvcs/contract/deletedPvcs";
-import type { PvcLoss } from "../../../pvcs/contract/deletedPvcs";
+import { keepDeletedPvcRemedy } from "../../../pvcs/contract";
+import { describePvcLoss } from "../../../contract/deletedPvcs";
+import type { PvcLoss } from "../../../contract/deletedPvcs";
 import { withRemedyBelow } from "../../../contract/faults";
 import { list } from "../../../contract/plural";
 import type { Context } from "../../lifecycle/resource";

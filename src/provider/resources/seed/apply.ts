@@ -29,7 +29,15 @@ import type { HelmState } from "../../../clients/helm/release";
 import { stackOwnerLabels } from "../../../clients/helm/ownership";
 import type { Limits } from "../../../base/wait";
 import type { Context } from "../../lifecycle/resource";
-import { requireConfirmedUpgrade } from "../../../pvcs/provider/deletedBySeed";
+import {
+  requireConfirmedUpgrade,
+  endPodsOnForgottenNodes,
+  findSeedVolumeFault,
+  giteaVolumeNode,
+  giteaVolumeRemedy,
+  giveUpUnusableGiteaVolume,
+  mustGiteaAwaitNode,
+} from "../../../pvcs/provider";
 import { helmTimeoutError } from "./hooks";
 import { leftOutText, refuseOmittingKinds } from "./kinds";
 import { observeSeed, helmSeedState, readWorkloadVersions, workloadsOfRelease } from "./look";
@@ -44,14 +52,6 @@ import {
 } from "./state";
 import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { endPodsOnForgottenNodes } from "../../../pvcs/provider/gitea/release";
-import {
-  findSeedVolumeFault,
-  giteaVolumeNode,
-  giteaVolumeRemedy,
-  giveUpUnusableGiteaVolume,
-  mustGiteaAwaitNode,
-} from "../../../pvcs/provider/gitea/newVolume";
 import { nodesExpectedDown } from "../member/view";
 import { describeRestoredObjects, warnLines } from "../shared/addOns";
 

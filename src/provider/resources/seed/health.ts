@@ -8,7 +8,7 @@ import { cephGate, countDown } from "../../../clients/readiness/platform";
 import type { Context } from "../../lifecycle/resource";
 import { nodesExpectedDown } from "../member/view";
 import { unreadyWorkloads, warnOfAddOnDamage, warnOfUnready } from "../shared/addOns";
-import { giteaVolumeRemedy } from "../../../pvcs/provider/gitea/newVolume";
+import { giteaVolumeRemedy } from "../../../pvcs/provider";
 import { isHandedOver, releaseKey } from "./state";
 import type { Inputs, SeenSeed, State } from "./state";
 

@@ -12,10 +12,7 @@ import { isPendingHelmStatus } from "../../../clients/helm/release";
 import type { Context, ResourceDefinition } from "../../lifecycle/resource";
 import { UNKNOWN_VALUE } from "../../../base/wire";
 import { applySeedRelease } from "./apply";
-import {
-  observeGiteaVolume,
-  refuseUnavailableGiteaNode,
-} from "../../../pvcs/provider/gitea/newVolume";
+import { observeGiteaVolume, refuseUnavailableGiteaNode } from "../../../pvcs/provider";
 import { findReleaseDamage, warnOfReleaseHealth } from "./health";
 import { observeSeed, observeSeedIfReachable, helmSeedState } from "./look";
 import { explainSeedChange, handedOverText } from "./report";

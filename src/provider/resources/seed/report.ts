@@ -18,7 +18,11 @@ import { withKubeErrors } from "../../../clients/kube/failure";
 import type { Context } from "../../lifecycle/resource";
 import { reportRefusals, describeRestoredObjects, warnLines } from "../shared/addOns";
 import { managerOf, secretsOf } from "./apply";
-import { reportLossesOfUpgrade } from "../../../pvcs/provider/deletedBySeed";
+import {
+  reportLossesOfUpgrade,
+  giteaVolumeNode,
+  warnOfNewGiteaVolume,
+} from "../../../pvcs/provider";
 import { leftOutText, refuseOmittingKinds, readKindScopes } from "./kinds";
 import { observeSeedIfReachable } from "./look";
 import {
@@ -31,7 +35,6 @@ import type { RenderedChart } from "./render";
 import { seedChart, isHandedOver, nextHelmStep, withFirstValues } from "./state";
 import type { Inputs, SeenSeed, State, HelmSeedStep } from "./state";
 import { withStorageClass } from "./storageClass";
-import { giteaVolumeNode, warnOfNewGiteaVolume } from "../../../pvcs/provider/gitea/newVolume";
 
 /** Says what `up` does to the release. Throws what Helm or the API server would refuse. */
 export async function explainSeedChange(

@@ -7,7 +7,7 @@ import { helmMerge, parseValues } from "../../../contract/json";
 import { ProviderError } from "../../../base/errors";
 import { withKubeErrors } from "../../../clients/kube/failure";
 import { findDefaultStorageClass } from "../../../clients/readiness/platform";
-import { DEFAULT_GITEA_PVC } from "../../../pvcs/contract/giteaPvc";
+import { DEFAULT_GITEA_PVC } from "../../../pvcs/contract";
 import type { Context } from "../../lifecycle/resource";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";

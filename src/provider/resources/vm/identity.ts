@@ -2,21 +2,23 @@
 import { randomBytes } from "node:crypto";
 import { ProviderError, errorText, isUnanswered } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { CLUSTER_REPOSITORY_END } from "../../../backups/contract/backups";
+import { CLUSTER_REPOSITORY_END } from "../../../backups/contract";
 import { getOrCreate } from "../../../contract/collections";
 import { ownCommand } from "../../../contract/commands";
-import { makeVmIdentity, parseVmMarks } from "../../../recovery/contract/vmMarks";
-import type { VmIdentity, VmMark } from "../../../recovery/contract/vmMarks";
+import { makeVmIdentity, parseVmMarks } from "../../../recovery/contract";
+import type { VmIdentity, VmMark } from "../../../recovery/contract";
 import { contactableHosts } from "../../../observation/guests";
-import { VM_REASONS } from "../../../recovery/observation/namesakes/reasons";
-import { listFoundVms } from "../../../recovery/observation/namesakes/survey";
-import type { FoundVm } from "../../../recovery/observation/namesakes/survey";
-import { judgeFoundVms } from "../../../recovery/observation/namesakes/verdict";
-import type { KnownVmMark, VmEvidence } from "../../../recovery/observation/namesakes/verdict";
-import { hasRecoveryRecord, readVmMarksOfHost } from "../../../recovery/observation/record";
+import {
+  VM_REASONS,
+  listFoundVms,
+  judgeFoundVms,
+  hasRecoveryRecord,
+  readVmMarksOfHost,
+} from "../../../recovery/observation";
+import type { FoundVm, KnownVmMark, VmEvidence } from "../../../recovery/observation";
 import type { HostPool } from "../../lifecycle/pool";
 import type { Context } from "../../lifecycle/resource";
-import { listEarlierBackups } from "../../../backups/provider/earlierBackups";
+import { listEarlierBackups } from "../../../backups/provider";
 
 export interface VmOnHost {
   host: string;

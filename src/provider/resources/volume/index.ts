@@ -24,7 +24,7 @@
  */
 import { CONTENT_OK, declaration, inputs, RAW_TYPES } from "../../../contract/resources/volume";
 import { xfsFaults } from "../../../contract/xfs";
-import { parseVmIdentity } from "../../../recovery/contract/vmMarks";
+import { parseVmIdentity } from "../../../recovery/contract";
 import { defaultImagePath, volumeId } from "../../../contract/names";
 import { remedyForChange } from "../../../contract/changes/kinds";
 import { PartialFailure, ProviderError, asError } from "../../../base/errors";

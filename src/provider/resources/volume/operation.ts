@@ -2,8 +2,8 @@
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownershipRecordPrefix } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
-import type { VmIdentity } from "../../../recovery/contract/vmMarks";
-import { readRecordIdentity } from "../../../recovery/observation/namesakes/survey";
+import type { VmIdentity } from "../../../recovery/contract";
+import { readRecordIdentity } from "../../../recovery/observation";
 import type { Context } from "../../lifecycle/resource";
 import { retryWhileLate, withLimit } from "../shared/slots";
 import { confirmedImageRemoval } from "./confirmed";

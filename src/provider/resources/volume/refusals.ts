@@ -3,7 +3,7 @@ import { vmEffect, changeKind, remedyForChange } from "../../../contract/changes
 import { labelCommand } from "../../../contract/resources/volume";
 import { ProviderError } from "../../../base/errors";
 import type { HostFacts } from "../../../clients/host/facts/hostFacts";
-import { lostImageRemedy } from "../../../recovery/observation/namesakes/reasons";
+import { lostImageRemedy } from "../../../recovery/observation";
 import { parseRecord } from "../../../base/record";
 import { isVmDown } from "../../../clients/host/facts/vmFacts";
 import { inspectDiskImage } from "../../../clients/host/reads";

@@ -10,8 +10,8 @@ import { printable } from "../../../base/printable";
 import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { BYTES_PER_MIB } from "../../../contract/sizes";
-import { formatVmIdentity } from "../../../recovery/contract/vmMarks";
-import { readRecordIdentity } from "../../../recovery/observation/namesakes/survey";
+import { formatVmIdentity } from "../../../recovery/contract";
+import { readRecordIdentity } from "../../../recovery/observation";
 import { recordKeyOnHost, pathAfterRename } from "../shared/renamed";
 
 export type { Inputs, State };

@@ -6,7 +6,11 @@ import type { JsonMap } from "../../../gitops/tree/json";
 import { kubeKey, labelOf } from "../../../gitops/tree/objects";
 import { needOf } from "../../../gitops/forecast/accidents";
 import type { ChangeCandidate } from "../../../gitops/forecast/applications";
-import { STATEFUL_SET, deletesPvcsWhenScaled, listPvcsOfReplicas } from "../workloads";
+import {
+  STATEFUL_SET,
+  deletesPvcsWhenScaled,
+  listPvcsOfReplicas,
+} from "../../../gitops/forecast/workloads";
 import { installedManifests } from "../../../gitops/forecast/dependents";
 import type { FluxDraft } from "../../../gitops/forecast/draft";
 import {

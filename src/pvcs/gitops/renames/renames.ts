@@ -22,7 +22,7 @@ import type { JsonMap } from "../../../gitops/tree/json";
 import { kubeKey, labelOf, objectLabel } from "../../../gitops/tree/objects";
 import { needOf } from "../../../gitops/forecast/accidents";
 import type { ChangeCandidate } from "../../../gitops/forecast/applications";
-import { STATEFUL_SET, isEphemeralPvc } from "../workloads";
+import { STATEFUL_SET, isEphemeralPvc } from "../../../gitops/forecast/workloads";
 import { installedManifests } from "../../../gitops/forecast/dependents";
 import type { FluxDraft } from "../../../gitops/forecast/draft";
 import {

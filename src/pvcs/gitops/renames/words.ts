@@ -11,7 +11,7 @@ import { dig, textAt } from "../../../gitops/tree/json";
 import type { JsonMap } from "../../../gitops/tree/json";
 import { isSame, kubeKey, objectLabel } from "../../../gitops/tree/objects";
 import type { ChangeCandidate } from "../../../gitops/forecast/applications";
-import { STATEFUL_SET } from "../workloads";
+import { STATEFUL_SET } from "../../../gitops/forecast/workloads";
 import type { FluxDraft } from "../../../gitops/forecast/draft";
 import {
   HELM_RELEASE,

@@ -1,6 +1,6 @@
 /** The upgrade of a seed whose PVC is being deleted. */
 import { NOTHING_CONFIRMED } from "../../../../src/contract/confirmation";
-import type { DeletedPvc } from "../../../../src/pvcs/contract/deletedPvcs";
+import type { DeletedPvc } from "../../../../src/contract/deletedPvcs";
 import type { Context } from "../../../../src/provider/lifecycle/resource";
 import { FakeSeeds, RECORDED, WANTED, bound } from "../../provider/resources/seed/fakeSeeds";
 

@@ -1,5 +1,5 @@
 /** Translates the times of K8up and of a CronJob into the five fields of a site. Pure. */
-import { nextScheduledRun } from "../../../clients/schedule";
+import { nextScheduledRun } from "../../../../base/cron";
 
 const NAMED = new Map([
   ["@hourly", "0 * * * *"],

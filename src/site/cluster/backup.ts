@@ -1,9 +1,9 @@
 /** `cluster.backup` of the site file, and its rules. Pure. */
-import type { Issue } from "../../site/parse/issues";
-import { read } from "../../site/parse/keys";
-import type { Cursor } from "../../site/parse/place";
-import { mapValue } from "../../site/parse/value";
-import { BACKUP, BUCKET, BUCKET_ADDRESS, RETENTION } from "../../site/cluster/schema";
+import type { Issue } from "../parse/issues";
+import { read } from "../parse/keys";
+import type { Cursor } from "../parse/place";
+import { mapValue } from "../parse/value";
+import { BACKUP, BUCKET, BUCKET_ADDRESS, RETENTION } from "./schema";
 
 /** `hasTimer`: whether a controller can make scheduled backups. */
 export function resolveBackup(place: Cursor, hasTimer: boolean) {

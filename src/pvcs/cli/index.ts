@@ -4,11 +4,11 @@ import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";
 import type { PvcFilesFlags } from "../../backups/commands/pvcs/browse";
 import type { PvcRestoreFlags } from "../../backups/commands/pvcs/restore";
-import type { PvcMoveFlags } from "../../pvcs/commands/move/command";
+import type { PvcMoveFlags } from "../commands/move/command";
 import type { PvcRescueFlags } from "../../recovery/commands/rescue/command";
 import type { JsonFlag } from "../../commands/terminal/terminal";
-import type { CliContext } from "./invocation";
-import { parseNonEmptyText } from "./values";
+import type { CliContext } from "../../cli/commandLine/invocation";
+import { parseNonEmptyText } from "../../cli/commandLine/values";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
 const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
@@ -106,7 +106,7 @@ export function addPvcCommands(program: Command, context: CliContext): void {
     .requiredOption("--to <worker>", "the VM that gets them", parseNonEmptyText)
     .option("-y, --yes", "do not ask")
     .action(async (names: PvcName[], flags: Pick<PvcMoveFlags, "to" | "yes">) => {
-      const { pvcMoveCommand } = await import("../../pvcs/commands/move/command.js");
+      const { pvcMoveCommand } = await import("../commands/move/command.js");
       end(await pvcMoveCommand(terminal, names, await withStack(flags)));
     });
   claims
@@ -138,7 +138,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     )
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, more: string[], flags: { yes?: boolean; pvc?: PvcName }) => {
-      const { reattachCommand } = await import("../../pvcs/commands/reattach/command.js");
+      const { reattachCommand } = await import("../commands/reattach/command.js");
       const names = [...new Set([name, ...more])];
       end(await reattachCommand(terminal, names, await withStack({ yes: false, ...flags })));
     });

@@ -1,9 +1,9 @@
 /** The commands for temporary clusters. */
 import type { Command } from "commander";
-import type { TemporaryClusterFlags } from "../../temporaryClusters/commands/command";
+import type { TemporaryClusterFlags } from "../commands/command";
 import type { StackFlags } from "../../commands/terminal/target";
-import type { CliContext } from "./invocation";
-import { parseNonEmptyText } from "./values";
+import type { CliContext } from "../../cli/commandLine/invocation";
+import { parseNonEmptyText } from "../../cli/commandLine/values";
 
 export function addTemporaryClusterCommands(
   program: Command,
@@ -27,24 +27,24 @@ export function addTemporaryClusterCommands(
   )
     .option("--kubeconfig <file>", "default: kubeconfig-STACK in the project", parseNonEmptyText)
     .action(async (holder: string, flags: Partial<TemporaryClusterFlags>) => {
-      const { temporaryUpCommand } = await import("../../temporaryClusters/commands/command.js");
+      const { temporaryUpCommand } = await import("../commands/command.js");
       end(await temporaryUpCommand(terminal, holder, await withStack(flags)));
     });
   command("list", "list the temporary clusters, their holders and when they expire").action(
     async (flags: Partial<TemporaryClusterFlags>) => {
-      const { temporaryListCommand } = await import("../../temporaryClusters/commands/command.js");
+      const { temporaryListCommand } = await import("../commands/command.js");
       end(await temporaryListCommand(terminal, await withStack(flags)));
     },
   );
   ofHolder("down", "erase the holder's temporary cluster, with all its data").action(
     async (holder: string, flags: Partial<TemporaryClusterFlags>) => {
-      const { temporaryDownCommand } = await import("../../temporaryClusters/commands/command.js");
+      const { temporaryDownCommand } = await import("../commands/command.js");
       end(await temporaryDownCommand(terminal, holder, await withStack(flags)));
     },
   );
   command("sweep", "erase the expired temporary clusters").action(
     async (flags: Partial<TemporaryClusterFlags>) => {
-      const { temporarySweepCommand } = await import("../../temporaryClusters/commands/command.js");
+      const { temporarySweepCommand } = await import("../commands/command.js");
       end(await temporarySweepCommand(terminal, await withStack(flags)));
     },
   );
@@ -56,8 +56,7 @@ export function addTemporaryClusterCommands(
     .argument("<down>", "the outcome of copy down")
     .option("--account <name>", "owner of the comment; default: the token's account")
     .action(async (up: string, test: string, down: string, flags: { account?: string }) => {
-      const { temporaryCommentCommand } =
-        await import("../../temporaryClusters/commands/comment.js");
+      const { temporaryCommentCommand } = await import("../commands/comment.js");
       end(await temporaryCommentCommand(terminal, { up, test, down }, { ...flags, ...place() }));
     });
 }
@@ -65,6 +64,6 @@ export function addTemporaryClusterCommands(
 /** For `--holder` of another command: the stack of that holder's cluster, if the flag is given. */
 export async function selectByHolder(flags: StackFlags, holder?: string): Promise<StackFlags> {
   if (holder === undefined) return flags;
-  const { selectHeldCluster } = await import("../../temporaryClusters/commands/command.js");
+  const { selectHeldCluster } = await import("../commands/command.js");
   return selectHeldCluster(flags, holder);
 }

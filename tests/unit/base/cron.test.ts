@@ -1,4 +1,4 @@
-import { lastScheduledRun, nextScheduledRun } from "../../../../src/backups/clients/schedule";
+import { lastScheduledRun, nextScheduledRun } from "../../../src/base/cron";
 
 const HOUR_MS = 3_600_000;
 const FRIDAY = Date.parse("2027-01-01T04:00:00Z");

@@ -2,13 +2,13 @@
  * How PersistentVolumeClaims and workloads refer to each other. The forecast of Flux's changes uses
  * it to find the PVCs that a commit deletes, and those that are still in use. Pure.
  */
-import { isScratchData } from "../contract/retention";
-import type { PvcLifetime } from "../contract/retention";
-import { dig, isJsonMap, listAt, textAt } from "../../gitops/tree/json";
-import type { Json, JsonMap } from "../../gitops/tree/json";
-import { kubeKey } from "../../gitops/tree/objects";
-import { isKind } from "../../gitops/forecast/inventory";
-import type { KubeKind } from "../../gitops/forecast/inventory";
+import { isScratchData } from "../../pvcs/contract";
+import type { PvcLifetime } from "../../pvcs/contract";
+import { dig, isJsonMap, listAt, textAt } from "../tree/json";
+import type { Json, JsonMap } from "../tree/json";
+import { kubeKey } from "../tree/objects";
+import { isKind } from "./inventory";
+import type { KubeKind } from "./inventory";
 
 export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 

@@ -3,7 +3,7 @@ import type { Command } from "commander";
 import type { RecoverFlags } from "../../recovery/commands/recover/command";
 import type { ExitCode } from "../../commands/terminal/errors";
 import type { JsonFlag } from "../../commands/terminal/terminal";
-import type { CliContext } from "./invocation";
+import type { CliContext } from "../../cli/commandLine/invocation";
 
 const BACKUP_HELP = "a file, or the name of a backup; default: the newest";
 const IDENTITY_HELP = "a private age or SSH key; default: the keys of the stack and your own";
@@ -22,7 +22,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     )
     .option("--all", "exit with 5 if data is left out: a hostPath, or PVCs without a bucket")
     .action(async (flags: { all?: boolean }) => {
-      const { backUpEverything } = await import("../../backups/commands/all.js");
+      const { backUpEverything } = await import("../commands/all.js");
       end(await backUpEverything(terminal, await withStack(flags)));
     });
   backups
@@ -37,7 +37,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--no-deploy", "only write the site file and the secrets; needs no cluster")
     .option("-y, --yes", "do not ask")
     .action(async (address: string | undefined, given: { yes?: boolean; deploy: boolean }) => {
-      const { backupSetUpCommand } = await import("../../backups/commands/setup/setUp.js");
+      const { backupSetUpCommand } = await import("../commands/setup/setUp.js");
       const { withStackForRecovery } = await import("../../recovery/commands/recover/stack.js");
       const flags = await withStack(given);
       const setUp = (): Promise<ExitCode> => backupSetUpCommand(terminal, address, flags);
@@ -49,7 +49,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .description("list the cluster's backups on the hypervisors")
     .option("--json", "print the result as JSON")
     .action(async (flags: JsonFlag) => {
-      const { backupListCommand } = await import("../../backups/commands/cluster/backup.js");
+      const { backupListCommand } = await import("../commands/cluster/backup.js");
       end(await backupListCommand(terminal, await withStack(flags)));
     });
   backups
@@ -58,7 +58,7 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .argument("[name]", "default: the newest on the hypervisors")
     .option("-o, --output <file>", "default: its name, in the current directory")
     .action(async (name: string | undefined, flags: { output?: string }) => {
-      const { backupFetchCommand } = await import("../../backups/commands/cluster/backup.js");
+      const { backupFetchCommand } = await import("../commands/cluster/backup.js");
       end(await backupFetchCommand(terminal, name, await withStack(flags)));
     });
   backups
@@ -69,8 +69,8 @@ export function addBackupCommands(program: Command, context: CliContext): void {
     .option("--identity <file>", IDENTITY_HELP)
     .option("--json", "print the result as JSON")
     .action(async (backup: string | undefined, { identity, ...flags }: IdentityFlag & JsonFlag) => {
-      const { backupVerifyCommand } = await import("../../backups/commands/cluster/backup.js");
-      const { withChosenBackup } = await import("../../backups/commands/cluster/choice.js");
+      const { backupVerifyCommand } = await import("../commands/cluster/backup.js");
+      const { withChosenBackup } = await import("../commands/cluster/choice.js");
       const choice = { backup, identity, command: "backup verify", findStack: shared };
       end(
         await withChosenBackup(terminal, choice, (chosen) =>
@@ -120,7 +120,7 @@ function addRestoreCommand(parent: Command, { terminal, withStack, end }: CliCon
       ) => {
         const { identity, yes = false, force = false } = given;
         const { restoreCommand } = await import("../../recovery/commands/restore.js");
-        const { withChosenBackup } = await import("../../backups/commands/cluster/choice.js");
+        const { withChosenBackup } = await import("../commands/cluster/choice.js");
         const flags = await withStack({ yes, force });
         const choice = {
           backup,

@@ -1,6 +1,6 @@
 /** Reads the times of the backups and of their check: five fields of cron. Pure. */
 import { Cron } from "croner";
-import { unlessThrown } from "../../contract/errors";
+import { unlessThrown } from "../contract/errors";
 
 const WITH_ZONE = /^(?:CRON_TZ=(\S+) +)?(.*)$/s;
 

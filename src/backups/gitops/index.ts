@@ -1,0 +1,2 @@
+/** What the core uses of the backups in this layer. */
+export { findK8upFiles } from "./k8up";

@@ -1,0 +1,2 @@
+/** What the core uses of the recovery in this layer. */
+export { endAfterMachinesIfAsked } from "./machinesOnly";

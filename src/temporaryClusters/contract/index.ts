@@ -1,0 +1,3 @@
+/** What the core uses of temporary clusters in this layer. */
+export { parseTemporaryStackName, temporaryStackName } from "./stackNames";
+export type { NumberedCluster } from "./stackNames";

@@ -1,0 +1,3 @@
+/** What the core uses of temporary clusters in this layer. */
+export { findCommonFixedAddress, findCommonPoolBlock } from "./addresses";
+export { sharedStorageFaults } from "./sharedStorage";

@@ -1,0 +1,3 @@
+/** What the core uses of temporary clusters in this layer. */
+export { buildTemporaryModels } from "./models";
+export { checkTemporarySiteRules } from "./rules";
