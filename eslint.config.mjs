@@ -57,8 +57,7 @@ export default tseslint.config(
       parserOptions: { project: "tests/tsconfig.json", tsconfigRootDir: import.meta.dirname },
     },
     rules: {
-      // Prettier does not break an import of one name.
-      "max-len": ["error", { code: 100, ignoreUrls: true, ignorePattern: "^import " }],
+      "max-len": ["error", { code: 100, ignoreUrls: true }],
       "@typescript-eslint/restrict-template-expressions": ["error", { allowNumber: true }],
       "@typescript-eslint/no-unnecessary-type-parameters": "off",
       // The slowest rule. The code declares no enums.

@@ -1,6 +1,7 @@
 /**
  * The rule of ESLint that says what imports what. A layer has its folder in src/, and one of the
  * same name in each feature: src/clients/ and src/backups/clients/ are both of the layer `clients`.
+ * The core reaches such a folder of a feature through its index.ts.
  */
 import { dirname, join, relative } from "node:path";
 
@@ -24,6 +25,16 @@ const MAY_IMPORT = {
   base: ["contract"],
   contract: [],
 };
+
+/** The files of features that the core imports by their own names. */
+const BESIDE_ENTRY = [
+  // The entry would give these schemas to the program, and the settings of `init` to each `status`.
+  /^\w+\/contract\/resources\//,
+  /^backups\/commands\/setup\/forInit$/,
+  // The entry would close an import circle.
+  /^(backups\/commands\/bucket|pvcs\/commands\/releasedVolumes)$/,
+  /^temporaryClusters\/site\/(schema|traits|otherSites)$/,
+];
 
 /** In the core, such a folder imports only those after it. All other folders come before them. */
 const ORDER = {
@@ -76,13 +87,24 @@ function isAllowed(from, to) {
   return from.feature !== undefined || to.feature !== undefined || isAllowedInCore(from, to);
 }
 
+function bypassesEntry(from, { feature, layer, below }) {
+  if (from.feature !== undefined || feature === undefined) return false;
+  const isEntry = ["", "index"].includes(below.join("/"));
+  return !isEntry && !BESIDE_ENTRY.some((one) => one.test([feature, layer, ...below].join("/")));
+}
+
 export const layers = {
   create(context) {
     const from = locate(context.filename);
     const check = ({ source }) => {
       if (!String(source?.value).startsWith(".")) return;
-      if (isAllowed(from, locate(join(dirname(context.filename), source.value)))) return;
-      context.report({ node: source, message: "CONTRIBUTING.md says what imports what." });
+      const to = locate(join(dirname(context.filename), source.value));
+      if (!isAllowed(from, to)) {
+        context.report({ node: source, message: "CONTRIBUTING.md says what imports what." });
+      } else if (bypassesEntry(from, to)) {
+        const message = `Import this through src/${to.feature}/${to.layer}/index.ts.`;
+        context.report({ node: source, message });
+      }
     };
     return {
       ImportDeclaration: check,

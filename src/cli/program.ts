@@ -1,6 +1,6 @@
 /**
- * The command line. commandLine/ has its commands and their options. An action imports its command
- * when it runs, so that the help and the other commands do not load that code.
+ * The command line. commandLine/ and the cli/ of each feature have its commands and their options.
+ * An action imports its command when it runs, so that the help and the others do not load it.
  */
 import { resolve } from "node:path";
 import type { Command, ParseOptionsResult } from "commander";

@@ -1,4 +1,4 @@
-/** The commands for backups of the cluster. */
+/** The grammar of `backup`, `recover` and `restore`. */
 import type { Command } from "commander";
 import type { RecoverFlags } from "../../recovery/commands/recover/command";
 import type { ExitCode } from "../../commands/terminal/errors";

@@ -1,4 +1,4 @@
-/** The commands for backups of PVCs. */
+/** The grammar of `pvc` and `reattach`. */
 import { InvalidArgumentError, Option } from "commander";
 import type { Command } from "commander";
 import type { PvcName } from "../../clients/kube/volumes";

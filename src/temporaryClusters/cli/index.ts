@@ -1,4 +1,4 @@
-/** The commands for temporary clusters. */
+/** The grammar of `copy`. */
 import type { Command } from "commander";
 import type { TemporaryClusterFlags } from "../commands/command";
 import type { StackFlags } from "../../commands/terminal/target";

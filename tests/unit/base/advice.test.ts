@@ -143,7 +143,8 @@ describe("the source of the product", () => {
 
   /** Text that has no run, and so no target, or that only tells about a command. */
   const NO_ADVICE = [
-    /^src\/(cli\/help|cli\/commandLine\/\w+|contract\/changes\/\w+|site\/schema)\.ts:/,
+    /^src\/(cli\/help|cli\/commandLine\/\w+|\w+\/cli\/index)\.ts:/,
+    /^src\/(contract\/changes\/\w+|site\/schema)\.ts:/,
     /\/README\.md:/,
     /: *"# /,
     /step\("pulumi stack init"/,

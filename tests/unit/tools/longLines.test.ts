@@ -79,6 +79,6 @@ test("ESLint limits code, comments and strings in the product, the tests and .mj
     cwd: checkout,
     encoding: "utf8",
   });
-  const limit = { code: 100, ignoreUrls: true, ignorePattern: "^import " };
+  const limit = { code: 100, ignoreUrls: true };
   expect(JSON.parse(printed)).toEqual(files.map(() => [2, limit]));
 });

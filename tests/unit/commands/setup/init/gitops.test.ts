@@ -35,7 +35,7 @@ import { rangeText } from "../../../../../src/contract/loadBalancer";
 import { findSopsRule, parseSopsRules } from "../../../../../src/clients/sops/rules";
 import type { SiteModel } from "../../../../../src/site/model";
 import { makeOwnershipRecord } from "../../../../../src/base/ownership";
-import { findTenancyConflicts } from "../../../../../src/provider/resources/hypervisor/reservations";
+import * as reservations from "../../../../../src/provider/resources/hypervisor/reservations";
 import { loadSiteWithWarnings } from "../../../../../src/site/load";
 import { blocks, overlaid, section } from "../../../../documents";
 import { LOCK } from "../../../../setUpPrograms";
@@ -575,9 +575,9 @@ soakDescribe("a second stack on the same hosts", () => {
   function expectNoConflict(first = site()): void {
     const second = site("staging");
     const others = [{ urn: URN, vms: first.vms.map(vmHostWants), cluster: first.cluster?.name }];
-    expect(findTenancyConflicts(second.vms.map(vmHostWants), others, second.cluster?.name)).toEqual(
-      [],
-    );
+    expect(
+      reservations.findTenancyConflicts(second.vms.map(vmHostWants), others, second.cluster?.name),
+    ).toEqual([]);
     expect(second.vms.map(({ role }) => role)).toContain("worker");
     expect([...first.hypervisors, ...second.hypervisors].filter((one) => !one.shared)).toEqual([]);
     for (const { name, memoryMiB = 0 } of first.hypervisors) {

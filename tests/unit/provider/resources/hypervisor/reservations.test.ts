@@ -20,9 +20,9 @@ import {
 import {
   findTenancyConflicts,
   withCurrentImagePaths,
+  type StackReservations,
 } from "../../../../../src/provider/resources/hypervisor/reservations";
 import { vmReservationSchema } from "../../../../../src/contract/resources/vm";
-import type { StackReservations } from "../../../../../src/provider/resources/hypervisor/reservations";
 import type { VmWants } from "../../../../../src/contract/resources/vm";
 import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
 

@@ -2,7 +2,7 @@
 import { inputs } from "../../../../../src/contract/resources/k0sCluster";
 import type { Inputs } from "../../../../../src/contract/resources/k0sCluster";
 import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
-import { refuseUsedServiceAddresses } from "../../../../../src/provider/resources/k0sCluster/freeRange";
+import * as freeRange from "../../../../../src/provider/resources/k0sCluster/freeRange";
 import { healthyFacts } from "../../../../grpc/scriptedHost";
 import { contextOf } from "../../context";
 
@@ -33,7 +33,7 @@ function lanWith(...answers: string[]) {
   const ask = jest.spyOn(host, "ask").mockResolvedValue(answers);
   jest.spyOn(host, "readAgain").mockResolvedValue(parseHostFacts("h", healthyFacts(), 0));
   const check = (wanted: Inputs, before?: Inputs): Promise<void> =>
-    refuseUsedServiceAddresses(context, wanted, before);
+    freeRange.refuseUsedServiceAddresses(context, wanted, before);
   return { ask, warning, check, pool: context.pool };
 }
 

@@ -1,6 +1,6 @@
 /** What a preview says about a changed range of Services. */
 import { clusterConfigSchema } from "../../../../../src/contract/resources/config";
-import { checkServiceRangeChange } from "../../../../../src/provider/resources/k0sCluster/serviceRange";
+import * as serviceRange from "../../../../../src/provider/resources/k0sCluster/serviceRange";
 import { serviceObject } from "../../../../serviceObjects";
 import { contextOf } from "../../context";
 
@@ -24,7 +24,7 @@ function clusterOf(running = true) {
     cluster: () => ({ config, objects: () => ({ list }) }),
   });
   const change = (range?: number[]): Promise<void> =>
-    checkServiceRangeChange(
+    serviceRange.checkServiceRangeChange(
       context,
       { name: "lab", ...(range && { serviceAddresses: range.map(at) }) },
       { serviceAddresses: [200, 201, 202].map(at) },

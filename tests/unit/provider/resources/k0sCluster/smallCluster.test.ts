@@ -5,7 +5,7 @@ import type { Context } from "../../../../../src/provider/lifecycle/resource";
 import { guardAgainstStoppedApi } from "../../../../../src/provider/lifecycle/stoppedApi";
 import { k0sClusterResource } from "../../../../../src/provider/resources/k0sCluster";
 import { dataLossWarnings } from "../../../../../src/provider/resources/k0sCluster/health";
-import { refuseNewEtcdIdentity } from "../../../../../src/provider/resources/k0sCluster/newIdentity";
+import * as newIdentity from "../../../../../src/provider/resources/k0sCluster/newIdentity";
 import { k0sClusterState } from "../../../../../src/provider/resources/k0sCluster/observed";
 import {
   awaitedControllers,
@@ -90,7 +90,7 @@ describe("a new identity", () => {
     const host = parseHostFacts("h", vmFacts({ name: "kc1", phase: "ready", hostKey: "" }), 1);
     const reading = (facts: object) => () => ({ read: () => Promise.resolve(facts) });
     Object.assign(context.pool, { get: reading(host), guest: reading({ k0s: seen?.k0s }) });
-    return refuseNewEtcdIdentity(context, { ...before, members }, before);
+    return newIdentity.refuseNewEtcdIdentity(context, { ...before, members }, before);
   }
   const MOVED = { address: address(5) };
 

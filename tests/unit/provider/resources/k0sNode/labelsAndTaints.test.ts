@@ -6,8 +6,8 @@ import {
   managedLabelsAndTaints,
   labelsAndTaintsPatch,
   replacedLabels,
+  type LabelsAndTaints,
 } from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
-import type { LabelsAndTaints } from "../../../../../src/provider/resources/k0sNode/labelsAndTaints";
 import {
   refreshedNodeState,
   k0sNodeState,

@@ -4,7 +4,7 @@ import { ProviderError } from "../../../../../src/base/errors";
 import { parseGuestFacts } from "../../../../../src/clients/host/facts/guestFacts";
 import { parseHostFacts } from "../../../../../src/clients/host/facts/hostFacts";
 import type { Context } from "../../../../../src/provider/lifecycle/resource";
-import { refuseUnremovableMembers } from "../../../../../src/provider/resources/k0sCluster/refusals";
+import * as refusals from "../../../../../src/provider/resources/k0sCluster/refusals";
 import { k0sNodeResource } from "../../../../../src/provider/resources/k0sNode";
 import { vmFacts } from "../../../../grpc/vmFacts";
 import { contextOf } from "../../context";
@@ -83,8 +83,8 @@ test("an imported guest stays: its k0s would start again at the next boot", asyn
   const before = { ...site, members: { ...site.members, kw1 } };
   const facts = await context.pool.get("h").readAgain(context);
   jest.spyOn(context.pool.get("h"), "read").mockResolvedValue(facts);
-  await expect(refuseUnremovableMembers(context, site, before)).rejects.toThrow(words);
-  await refuseUnremovableMembers(context, before, before);
+  await expect(refusals.refuseUnremovableMembers(context, site, before)).rejects.toThrow(words);
+  await refusals.refuseUnremovableMembers(context, before, before);
 });
 
 test("a guest that was busy is looked at again before k0s stops there", async () => {
