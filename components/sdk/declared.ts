@@ -20,7 +20,10 @@ export function noteResource(type: string, name: string, opts: pulumi.ResourceOp
 /** Also notes the resources of other providers, from now on. */
 export function noteFurtherResources(): void {
   if (pulumi.getStackResource() === undefined) return;
-  pulumi.registerStackTransformation(({ type, name, opts }) => void noteResource(type, name, opts));
+  pulumi.registerStackTransformation(({ type, name, opts }) => {
+    noteResource(type, name, opts);
+    return undefined;
+  });
 }
 
 export function isResourceDeclared(urn: string): boolean {
