@@ -63,6 +63,24 @@ test("the examples have no type error, and mistakes have one", () => {
   expect(ts.formatDiagnostics(errors, ts.createCompilerHost({}))).toBe("");
 });
 
+test("the package has each declaration that its types import", () => {
+  const own = program.getSourceFiles().filter(({ fileName }) => fileName.startsWith(installed));
+  const missing = own.flatMap(({ fileName, text }) =>
+    ts
+      .preProcessFile(text)
+      .importedFiles.map((imported) => imported.fileName)
+      .filter((name) => name.startsWith("."))
+      .filter((name) => {
+        const options = program.getCompilerOptions();
+        const found = ts.resolveModuleName(name, fileName, options, ts.sys).resolvedModule;
+        return found?.extension !== ".d.ts";
+      })
+      .map((name) => `${fileName}: ${name}`),
+  );
+  expect(own.length).toBeGreaterThan(1);
+  expect(missing).toEqual([]);
+});
+
 test("an editor shows the descriptions of inputs and outputs", () => {
   const checker = program.getTypeChecker();
   const statements = program.getSourceFile(probeFile)?.statements.filter(ts.isExpressionStatement);
