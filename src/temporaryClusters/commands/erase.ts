@@ -159,7 +159,7 @@ async function findHosts(
   const visited = visits.hosts.filter((host, index) => {
     const objects = found[index];
     if (objects === undefined) return false;
-    if (objects.every(({ isCopy }) => isCopy)) return true;
+    if (objects.every(({ hasLease }) => hasLease)) return true;
     if (isRequired(host) || !visits.isCopy) throw leases.notACopy(stack, host);
     // These objects belong to a stack of the same name in another backend.
     return false;

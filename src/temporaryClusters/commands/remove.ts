@@ -23,7 +23,7 @@ export async function removeTemporaryCluster(
 ): Promise<StackObjects[]> {
   const found = await stackHosts.objectsOf(stack, hosts);
   const urn = urnPrefixForStack(stack);
-  const lasting = found.find(({ isCopy }) => !isCopy);
+  const lasting = found.find(({ hasLease }) => !hasLease);
   if (lasting !== undefined) throw notTemporaryError(urn, lasting);
   const context = within(stackHosts.context(urn), PURGE_SECONDS);
   await Promise.all(found.map(({ host }) => eraseTemporaryCluster(context, host)));
@@ -57,8 +57,8 @@ export async function purgeTemporaryCluster(
   const inUse = resources.map(({ outputs }) => outputs.machineId);
   const all = await terminal.during("looking at the hosts", () => stackHosts.objectsOf(stack));
   const found = all.filter(
-    ({ host, machineId, isCopy }) =>
-      isCopy && !inUse.includes(machineId) && host === (flags.host ?? host),
+    ({ host, machineId, hasLease }) =>
+      hasLease && !inUse.includes(machineId) && host === (flags.host ?? host),
   );
   if (found.length === 0) return false;
   for (const { host, paths } of found) terminal.note(`${host}: ${paths.join(", ")}`);

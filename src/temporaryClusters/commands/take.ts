@@ -108,8 +108,9 @@ export function whyLeftoversMustStay(
   leftovers: Omit<StackObjects, "machineId">,
   { stack, lease: { holder } }: Held,
 ): string | undefined {
-  const { host, isCopy, paths, lease } = leftovers;
-  if (!isCopy) return `${host} has objects of a permanent stack of this name: ${paths.join(", ")}`;
+  const { host, hasLease, paths, lease } = leftovers;
+  if (!hasLease)
+    return `${host} has objects of a permanent stack of this name: ${paths.join(", ")}`;
   const fields = leftovers.holderSha256 === undefined ? parseOldLease(lease) : leftovers;
   const end = Date.parse(fields.expires ?? "");
   if (Number.isNaN(end)) {

@@ -1,4 +1,5 @@
 /** What the core uses of temporary clusters in this layer. */
+export { eraseTemporaryCluster } from "./erase";
 export {
   checkTenancyKind,
   refuseLeaseBlockingStack,

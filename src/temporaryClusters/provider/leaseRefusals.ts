@@ -10,11 +10,8 @@ import { parseUrn, urnStackPrefix, describeStack } from "../../base/urn";
 import type { HostFacts } from "../../clients/host/facts/hostFacts";
 import type { Context, InputFault } from "../../provider/lifecycle/resource";
 import { tenancyText, sharedTenancyName } from "../../provider/resources/hypervisor/hostRecords";
-import {
-  erasureScopeOfTenancy,
-  listStack,
-  notTemporaryError,
-} from "../../provider/resources/hypervisor/stackObjects";
+import { erasureScopeOfTenancy, listStack } from "../../provider/resources/hypervisor/stackObjects";
+import { notTemporaryError } from "./erase";
 
 /** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
 export function checkTenancyKind(

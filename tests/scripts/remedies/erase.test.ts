@@ -162,7 +162,7 @@ describe("a copy", () => {
       "not created as a temporary cluster",
     );
     expect(await removeTemporaryCluster({ ...NAME, project: "mode" })).toEqual([]);
-    expect(await removeTemporaryCluster()).toMatchObject([{ host: "hv1", isCopy: true }]);
+    expect(await removeTemporaryCluster()).toMatchObject([{ host: "hv1", hasLease: true }]);
     expect(files()).toEqual(before);
   });
 

@@ -7,16 +7,12 @@ import type { HostFacts } from "../../../clients/host/facts/hostFacts";
 import { ownCommand, ownProjectCommand } from "../../../contract/commands";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
+import { eraseTemporaryCluster } from "../../../temporaryClusters/provider";
 import { readDestroyArguments } from "../../lifecycle/destroyGuard";
 import type { Context } from "../../lifecycle/resource";
 import { hasOwnTenancy, releaseTenancy } from "./tenancy";
 import { recordedOnDestroy } from "./hostRecords";
-import {
-  erasureScopeOfTenancy,
-  eraseTemporaryCluster,
-  eraseStackData,
-  listStack,
-} from "./stackObjects";
+import { erasureScopeOfTenancy, eraseStackData, listStack } from "./stackObjects";
 import type { ErasePaths, Scope } from "./stackObjects";
 
 export function destroyScope({ wants, erase }: Inputs): Scope {

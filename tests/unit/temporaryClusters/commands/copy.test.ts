@@ -34,7 +34,7 @@ test.each([
 ])("a copy on a host, without a stack and with the lease %j: %s", (lease, expected) => {
   const wanted = { stack: "dev-1", number: 1, lease: { holder: "a", expires: "" } };
   expect(
-    whyLeftoversMustStay({ host: "hv1", isCopy: true, paths: [], lease }, wanted) ?? "free",
+    whyLeftoversMustStay({ host: "hv1", hasLease: true, paths: [], lease }, wanted) ?? "free",
   ).toMatch(expected);
 });
 
@@ -44,7 +44,7 @@ test.each(["x".repeat(201), 'a" until 2001-01-01T00:00:00Z', "a\n\u202e<{%"])(
     const settings = { lease: { holder, expires: "2999-01-01T00:00:00Z" } };
     const { leaseHolderSha256: holderSha256, leaseExpires: expires } = tenancyLeaseFields(settings);
     const lease = tenancyLeaseLabel(settings) ?? "";
-    const objects = { host: "hv1", isCopy: true, paths: [], lease, holderSha256, expires };
+    const objects = { host: "hv1", hasLease: true, paths: [], lease, holderSha256, expires };
     const reasonFor = (one: string): string | undefined =>
       whyLeftoversMustStay(objects, {
         stack: "dev-1",

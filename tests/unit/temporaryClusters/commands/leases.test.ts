@@ -40,7 +40,7 @@ jest.mock("../../../../src/temporaryClusters/commands/hosts", () => ({
 const LEASE_TAG = "pulumi-microvm:lease";
 const PAST = "2001-01-01T00:00:00Z";
 const FUTURE = "2999-01-01T00:00:00Z";
-const OBJECTS = { isCopy: true, holderSha256: sha256("pr-1") };
+const OBJECTS = { hasLease: true, holderSha256: sha256("pr-1") };
 const leaseOf = (holder: string, expires: string): string => JSON.stringify({ holder, expires });
 
 /** `dev-1` of `pr-1`, with records on both hosts. `steps` gets each removal and deployment. */
