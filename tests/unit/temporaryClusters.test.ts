@@ -13,7 +13,7 @@ const FEATURE = /^src\/temporaryClusters\//;
 const DECLARATIONS = [
   /site\/(schema|module\/definition)\.ts$/,
   /cli\/(commandLine\/|program\.ts$)/,
-  /contract\/(resources\/|confirmation\.ts$|changes\/siteKeys\.ts$)/,
+  /contract\/(resources\/|confirmation\.ts$)/,
 ];
 
 /** The ways in which code reads the kind of a site, a stack or a tenancy. */

@@ -1,9 +1,5 @@
-/** Generates docs/changes.md from the tables of contract/. Pure. */
-import {
-  UNDETECTED_DRIFT,
-  NON_VM_DRIFT_FACTS,
-  VM_DRIFT_FACTS,
-} from "../../../src/contract/changes/drift";
+/** Generates docs/changes.md from the tables of contract/ and of this folder. Pure. */
+import { VM_DRIFT_FACTS } from "../../../src/contract/changes/drift";
 import type { DriftFact } from "../../../src/contract/changes/drift";
 import {
   VM_CHANGE_EFFECTS,
@@ -15,7 +11,8 @@ import {
 import type { VmEffect, ChangeKindRule, VmState } from "../../../src/contract/changes/effects";
 import { CHANGE_KINDS, changeKind } from "../../../src/contract/changes/kinds";
 import type { KindName } from "../../../src/contract/changes/kinds";
-import { CHANGE_KIND_BY_SITE_KEY } from "../../../src/contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "./changeKindsByKey";
+import { NON_VM_DRIFT_FACTS, UNDETECTED_DRIFT } from "./driftFacts";
 import { page, table } from "./markdown";
 
 const HEADS: Readonly<Record<VmState, string>> = {

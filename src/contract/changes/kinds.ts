@@ -1,6 +1,6 @@
 /**
  * What each kind of change does to a VM in each state. Previews, updates and docs/changes.md read
- * this table. siteKeys.ts says which kind of change each key of the site file is. Pure.
+ * this table. dev/tools/schema/changeKindsByKey.ts has the kind of each key of the site. Pure.
  */
 import { UPDATE_POLICY_EFFECTS, effectInAllStates, effectIfRunning } from "./effects";
 import type { VmEffect, ChangeKindRule, UpdatePolicyName, VmState } from "./effects";

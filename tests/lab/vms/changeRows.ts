@@ -1,7 +1,7 @@
 /** The changes of vms/changes.test.ts: one of each key of the site. */
 import type { VmEffect, VmState } from "../../../src/contract/changes/effects";
 import type { KindName } from "../../../src/contract/changes/kinds";
-import { CHANGE_KIND_BY_SITE_KEY } from "../../../src/contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../dev/tools/schema/changeKindsByKey";
 import { labSite } from "../site";
 
 export type Changes = Record<string, unknown>;

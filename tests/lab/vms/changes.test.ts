@@ -8,7 +8,7 @@ import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { vmEffect, changeKind } from "../../../src/contract/changes/kinds";
 import type { VmEffect, VmState } from "../../../src/contract/changes/effects";
-import { CHANGE_KIND_BY_SITE_KEY } from "../../../src/contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../dev/tools/schema/changeKindsByKey";
 import { checkout } from "../../../dev/lab/paths";
 import { SELECTION, soakDescribe, soakTest } from "../../selection";
 import { journalEnd, mutations } from "../journal";

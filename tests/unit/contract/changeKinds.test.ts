@@ -2,12 +2,13 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseDocument } from "yaml";
-import { NON_VM_DRIFT_FACTS, VM_DRIFT_FACTS } from "../../../src/contract/changes/drift";
+import { NON_VM_DRIFT_FACTS } from "../../../dev/tools/schema/driftFacts";
+import { VM_DRIFT_FACTS } from "../../../src/contract/changes/drift";
 import { VM_CHANGE_EFFECTS, strongestVmEffect } from "../../../src/contract/changes/effects";
 import { CHANGE_KINDS, changeKind, remedyForChange } from "../../../src/contract/changes/kinds";
 import type { VmEffect } from "../../../src/contract/changes/effects";
 import type { KindName } from "../../../src/contract/changes/kinds";
-import { CHANGE_KIND_BY_SITE_KEY } from "../../../src/contract/changes/siteKeys";
+import { CHANGE_KIND_BY_SITE_KEY } from "../../../dev/tools/schema/changeKindsByKey";
 import { changesPage } from "../../../dev/tools/schema/changesPage";
 import { hypervisorResource } from "../../../src/provider/resources/hypervisor";
 import { hypervisorRebootResource } from "../../../src/provider/resources/hypervisorReboot";

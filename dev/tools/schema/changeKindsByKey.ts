@@ -3,9 +3,9 @@
  * ends with `.*` is an entry of a map that is added or removed. A test compares the table with the
  * schema. Pure.
  */
-import type { AddOnName } from "../gitops";
-import { HOST_CHECK_NAMES } from "../names";
-import type { KindName } from "./kinds";
+import type { AddOnName } from "../../../src/contract/gitops";
+import { HOST_CHECK_NAMES } from "../../../src/contract/names";
+import type { KindName } from "../../../src/contract/changes/kinds";
 
 type Rows = Readonly<Record<string, KindName>>;
 
