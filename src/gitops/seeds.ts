@@ -5,7 +5,7 @@ import { DOCS } from "../contract/manual";
 import type { SeedRelease } from "../contract/resources/seed";
 import type { NamespacedName, HelmReleaseModel, AddOnModel } from "../site/gitops/model";
 import type { Path } from "../site/parse/issues";
-import type { SiteTopology, Placed } from "./fit/facts";
+import type { SiteTopology, FitSubject } from "./fit/facts";
 import { siteFitWarnings } from "./fit/warnings";
 import { dig, isJsonMap, helmMerge, sortedJson } from "./tree/json";
 import type { Json, JsonMap } from "./tree/json";
@@ -73,8 +73,8 @@ export async function readSeedReleases(
         const result = await fromTree(context, key, wanted, disks, network);
         const name = `${wanted.namespace}/${wanted.name}`;
         const first = jsonOf(firstValues[name]);
-        const said = below("firstValues", ...(helmReleases.length > 1 ? [name] : []));
-        return isJsonMap(first) ? withOverrides(result, said, first, disks, network) : result;
+        const format = below("firstValues", ...(helmReleases.length > 1 ? [name] : []));
+        return isJsonMap(first) ? withOverrides(result, format, first, disks, network) : result;
       }),
     );
     const all = [...stated, ...found];
@@ -91,7 +91,9 @@ export async function readSeedReleases(
   }
   const ofRange = siteFormatter(siteFile, ["cluster", "loadBalancer"]);
   if (site)
-    warnings.push(...(await siteFitWarnings(site, results.flatMap(placed), ofRange, context)));
+    warnings.push(
+      ...(await siteFitWarnings(site, results.flatMap(toFitSubjects), ofRange, context)),
+    );
   return { seeds: read, faults, untilAdopted: sharedFaults(read), warnings, unlessInstalled };
 }
 
@@ -110,35 +112,35 @@ interface Result {
   faults: string[];
   warnings: string[];
   /** Adds the place to a fault of its values. Absent if they may be incomplete. */
-  said?: FaultFormatter;
-  /** Only with `said`. */
+  format?: FaultFormatter;
+  /** Only with `format`. */
   helmRelease?: TreeObject;
 }
 
-function placed({ release: read, said, helmRelease }: Result): Placed[] {
-  if (read === undefined || said === undefined) return [];
+function toFitSubjects({ release: read, format, helmRelease }: Result): FitSubject[] {
+  if (read === undefined || format === undefined) return [];
   const { chart, namespace, releaseName } = read.release;
   const name = helmRelease ? objectLabel(helmRelease) : `Helm release ${namespace}/${releaseName}`;
   return [
     {
       type: chartName(chart),
       content: valuesOf(read),
-      said,
+      format,
       ...(helmRelease && { sources: [helmRelease] }),
       release: { name, namespace, isSeed: true, isIncomplete: false },
     },
   ];
 }
 
-function misfitsOf({ release: read, said }: Result, disks: Disks, needsAllOsds: boolean) {
-  if (read === undefined || said === undefined) return [];
+function misfitsOf({ release: read, format }: Result, disks: Disks, needsAllOsds: boolean) {
+  if (read === undefined || format === undefined) return [];
   const { chart, namespace, releaseName } = read.release;
   const values = valuesOf(read);
   // Wrong disks have their own faults.
   if (cephDiskFaults(values, disks).length > 0) return [];
   return cephMisfits(chart, values, disks, needsAllOsds).map((one) => ({
     release: `Helm release ${namespace}/${releaseName}`,
-    fault: said(one),
+    fault: format(one),
     isFatal: one.isFatal,
   }));
 }
@@ -184,7 +186,7 @@ function valuesOf({ release: { values, overrides = "{}" } }: ParsedRelease): Jso
 
 /** Checks a release that the site states: only its own values, since the add-on sets the rest. */
 function fromSite(
-  said: FaultFormatter,
+  format: FaultFormatter,
   stated: HelmReleaseModel,
   disks: Disks,
   network: SeedNetwork | undefined,
@@ -193,24 +195,24 @@ function fromSite(
   const values = valuesOf(release);
   return {
     release,
-    ...checkStated(said, release.release.chart, values, disks, network),
+    ...checkStated(format, release.release.chart, values, disks, network),
   };
 }
 
 /** Adds and checks `first`: the site's values for the time before Flux has the release. */
 function withOverrides(
   result: Result,
-  said: FaultFormatter,
+  format: FaultFormatter,
   first: JsonMap,
   disks: Disks,
   network: SeedNetwork | undefined,
 ): Result {
-  const { release: read, said: inTree } = result;
+  const { release: read, format: inTree } = result;
   if (read === undefined) return result;
-  const more = checkStated(said, read.release.chart, first, disks, network);
+  const more = checkStated(format, read.release.chart, first, disks, network);
   return {
     ...result,
-    ...(inTree && { said: (fault) => (decides(first, fault.path) ? said : inTree)(fault) }),
+    ...(inTree && { format: (fault) => (decides(first, fault.path) ? format : inTree)(fault) }),
     release: { ...read, release: { ...read.release, overrides: sortedJson(first) } },
     faults: [...result.faults, ...more.faults],
     warnings: [...result.warnings, ...more.warnings],
@@ -225,16 +227,16 @@ function decides(value: Json | undefined, [key, ...rest]: readonly string[]): bo
 }
 
 function checkStated(
-  said: FaultFormatter,
+  format: FaultFormatter,
   chart: SeedChart,
   values: JsonMap,
   disks: Disks,
   network: SeedNetwork | undefined,
 ): Result {
   return {
-    said,
-    faults: cephDiskFaults(values, disks).map(said),
-    warnings: foreignFaults(chartName(chart), values, network).map(said),
+    format,
+    faults: cephDiskFaults(values, disks).map(format),
+    warnings: foreignFaults(chartName(chart), values, network).map(format),
   };
 }
 
@@ -284,7 +286,7 @@ async function fromTree(
     const what = `the tree has no HelmRelease ${namespace}/${name}; it has ${has}`;
     return { faults: [`${key}: ${what}`], warnings: [] };
   }
-  const { read, said, ...more } = await readHelmRelease(context, locate, found);
+  const { read, format, ...more } = await readHelmRelease(context, locate, found);
   const faults = more.faults.map(({ what, ...fault }) => {
     const doubt = what.endsWith(NOT_IN_TREE_TEXT) ? unreadTreeCaveat(tree.unread) : "";
     return formatFault(manifestLocator(context.root), { ...fault, what: `${what}${doubt}` });
@@ -294,14 +296,14 @@ async function fromTree(
   if (faults.length > 0) return { release: refusedFor(read, faults), faults: [], warnings: [] };
   const values = valuesOf(read);
   return {
-    said,
+    format,
     helmRelease: found,
-    release: refusedFor(read, cephDiskFaults(values, disks).map(said)),
+    release: refusedFor(read, cephDiskFaults(values, disks).map(format)),
     faults: [],
     warnings: [
       ...k0sFaults(read.release.chart, values, network),
       ...ciliumRolloutFaults(read.release.chart, values),
-    ].map(said),
+    ].map(format),
   };
 }
 

@@ -17,9 +17,9 @@ export interface ManifestOrValues {
   content: JsonMap;
 }
 
-/** A subject with its place. */
-export interface Placed extends ManifestOrValues {
-  said: FaultFormatter;
+/** What is checked against the site, with the way to name its file and line in a fault. */
+export interface FitSubject extends ManifestOrValues {
+  format: FaultFormatter;
   /** The objects of the tree that have its content. Absent: the site states it. */
   sources?: readonly TreeObject[];
   /** Only for the values of a release. */

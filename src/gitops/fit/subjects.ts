@@ -12,7 +12,7 @@ import type { JsonMap } from "../tree/json";
 import { isSecretAt, objectLabel } from "../tree/objects";
 import type { TreeObject } from "../tree/objects";
 import { plainObjects } from "../tree/settle";
-import type { Placed } from "./facts";
+import type { FitSubject } from "./facts";
 
 /** The entries of these kinds mean something only in the release that uses them. */
 const DATA_KINDS = ["ConfigMap", "Secret"];
@@ -21,10 +21,10 @@ const DATA_KINDS = ["ConfigMap", "Secret"];
 export async function readFitSubjects(
   objects: readonly TreeObject[],
   locate: Locate,
-): Promise<Placed[]> {
+): Promise<FitSubject[]> {
   const unencrypted = await plainObjects(objects);
   const readable = unencrypted.map(({ one }) => one);
-  const subjects: Promise<Placed>[] = [];
+  const subjects: Promise<FitSubject>[] = [];
   for (const { one: object, object: content } of unencrypted) {
     const isForOtherCluster = dig(content, "spec", "kubeConfig") !== undefined;
     if (isForOtherCluster || DATA_KINDS.includes(object.kind)) continue;
@@ -43,12 +43,12 @@ async function readReleaseSubject(
   content: JsonMap,
   readable: readonly TreeObject[],
   locate: Locate,
-): Promise<Placed> {
+): Promise<FitSubject> {
   const merged = await helmValues(content, release.namespace, readable);
   return {
     type: await lookUpChartName(release, content, readable),
     content: merged.values,
-    said: helmFaultFormatter(locate, release, await release.read(), merged),
+    format: helmFaultFormatter(locate, release, await release.read(), merged),
     sources: [release, ...merged.layers.map((layer) => layer.object)],
     release: {
       name: objectLabel(release),
@@ -64,14 +64,14 @@ async function readObjectSubject(
   object: TreeObject,
   content: JsonMap,
   locate: Locate,
-): Promise<Placed> {
+): Promise<FitSubject> {
   const format: FaultFormatter = (fault) => formatFault(locate, { ...fault, object });
   if (object.kind !== "CephCluster") {
-    return { type: object.kind, content, said: format, sources: [object] };
+    return { type: object.kind, content, format, sources: [object] };
   }
   const isSecret = isSecretAt(await object.read(), "spec", "storage");
   const formatInSpec: FaultFormatter = ({ path, what, unquoted = what, remedy }) =>
     format({ path: ["spec", ...path.slice(1)], what: isSecret ? unquoted : what, remedy });
   const values = { [CEPH_SPEC]: mapAt(content, "spec") };
-  return { type: "rook-ceph-cluster", content: values, said: formatInSpec };
+  return { type: "rook-ceph-cluster", content: values, format: formatInSpec };
 }

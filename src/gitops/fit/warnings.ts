@@ -12,7 +12,7 @@ import { foreignFaults } from "../releases/foreignValues";
 import type { TreeObject } from "../tree/objects";
 import type { FluxTree } from "../tree/walk";
 import { collectSiteFitFacts } from "./facts";
-import type { FitFacts, SiteTopology, Placed } from "./facts";
+import type { FitFacts, SiteTopology, FitSubject } from "./facts";
 import { serviceFaults } from "./services/faults";
 import { readLoadBalancerSetup, mayAffectServiceIps } from "./services/inventory";
 import { readFitSubjects } from "./subjects";
@@ -30,7 +30,7 @@ interface CheckedTree {
  */
 export async function siteFitWarnings(
   site: SiteTopology,
-  seeds: readonly Placed[],
+  seeds: readonly FitSubject[],
   formatRangeFault: FaultFormatter,
   source?: CheckedTree,
 ): Promise<string[]> {
@@ -41,12 +41,12 @@ export async function siteFitWarnings(
   const facts = collectSiteFitFacts(site, subjects);
   if (facts === undefined) return [];
 
-  const faults = new Map<Placed, ValueFault[]>();
+  const faults = new Map<FitSubject, ValueFault[]>();
   const warnings: string[] = [];
   for (const subject of subjects) {
     const found = findFaults(subject, facts, seeds.includes(subject));
     faults.set(subject, found);
-    warnings.push(...found.map(subject.said));
+    warnings.push(...found.map(subject.format));
   }
 
   // Without a tree, Pulumi applies the address pool and the announcement policy.
@@ -54,7 +54,7 @@ export async function siteFitWarnings(
     const hasUnread = mayHideServiceIps(source.tree, otherObjects);
     const setup = readLoadBalancerSetup(subjects, facts, hasUnread);
     for (const { subject, ...fault } of serviceFaults(setup, faults)) {
-      const format = subject?.said ?? formatRangeFault;
+      const format = subject?.format ?? formatRangeFault;
       warnings.push(format(fault));
     }
   }
@@ -65,7 +65,7 @@ export async function siteFitWarnings(
  * Runs the checks of the subject's chart, and the general ones of table.ts on the other values.
  * The faults that its chart finds in a seed are left out, because seeds.ts reports them.
  */
-function findFaults(subject: Placed, facts: FitFacts, isSeed: boolean): ValueFault[] {
+function findFaults(subject: FitSubject, facts: FitFacts, isSeed: boolean): ValueFault[] {
   const chartFaults = [...foreignFaults(subject.type, subject.content, facts.cluster)];
   if (!facts.isImported) {
     const disks = mapDisksByNode(facts.vms, facts.hypervisors);

@@ -34,7 +34,7 @@ interface ReleaseReading {
   read?: ParsedRelease;
   faults: TreeFault[];
   /** Adds the place to a fault of its values. */
-  said: FaultFormatter;
+  format: FaultFormatter;
 }
 
 /** In place of a chart that cannot be read. Its release has faults, so it is never installed. */
@@ -65,8 +65,8 @@ export async function readHelmRelease(
     })),
   ];
   const names = helmReleaseNames(release, object);
-  const said = helmFaultFormatter(locate, release, content, { values, ...read });
-  if (!canBeAdopted(names)) return { faults, said };
+  const format = helmFaultFormatter(locate, release, content, { values, ...read });
+  if (!canBeAdopted(names)) return { faults, format };
   const { namespace, name } = release;
   const withoutHooks = HELM_ACTIONS.filter((one) => isTrueAt(object, "spec", one, "disableHooks"));
   const found: ParsedRelease = {
@@ -88,7 +88,7 @@ export async function readHelmRelease(
     dependsOn: dependenciesOf(release, object),
     ...(chart.paths && { paths: chart.paths }),
   };
-  return { read: found, faults, said };
+  return { read: found, faults, format };
 }
 
 function dependenciesOf({ namespace }: TreeObject, object: JsonMap): string[] {

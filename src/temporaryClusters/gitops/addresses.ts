@@ -3,7 +3,7 @@ import { ipOfCidr, canonicalIp, intToIpv4, isIp } from "../../contract/ip";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { ValueIssue } from "../../gitops/releases/fault";
 import type { TreeObject } from "../../gitops/tree/objects";
-import type { FitFacts, Placed } from "../../gitops/fit/facts";
+import type { FitFacts, FitSubject } from "../../gitops/fit/facts";
 import { IP_POOL_TEMPLATE } from "../../gitops/fit/services/inventory";
 import type { IpBlock, IpInventory, IpPool } from "../../gitops/fit/services/inventory";
 import type { ServiceRequest } from "../../gitops/fit/services/requests";
@@ -49,7 +49,7 @@ export function findCommonPoolBlock(
 }
 
 /** Whether the subject has the first address of `text` in each copy, if there are several. */
-function isInAllCopies({ sources = [] }: Placed, text: string, facts: FitFacts): boolean {
+function isInAllCopies({ sources = [] }: FitSubject, text: string, facts: FitFacts): boolean {
   const [first = ""] = ipOfCidr(text).split("-");
   if ((facts.copies?.count ?? 1) < 2) return false;
   return sources.some((one) => addressesIn(commonText(one, facts)).includes(canonicalIp(first)));

@@ -30,8 +30,8 @@ export async function sharedStorageFaults(
 ): Promise<string[]> {
   if (site?.copies === undefined || site.cluster === undefined) return [];
   const { cluster } = site;
-  return (await readFitSubjects(objects, locate)).flatMap(({ content, said }) =>
-    findShared(content, [], cluster).map((path) => said({ path, what: WHAT, remedy: REMEDY })),
+  return (await readFitSubjects(objects, locate)).flatMap(({ content, format }) =>
+    findShared(content, [], cluster).map((path) => format({ path, what: WHAT, remedy: REMEDY })),
   );
 }
 

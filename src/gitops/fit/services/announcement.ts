@@ -6,7 +6,7 @@ import type { VmModel } from "../../../site/model";
 import { dig, listAt, textAt } from "../../tree/json";
 import { kubeKey } from "../../tree/objects";
 import { isNatOrRouted } from "../facts";
-import type { FitFacts, Placed } from "../facts";
+import type { FitFacts, FitSubject } from "../facts";
 import { isKnownNodeLabel, expectedNodeLabels } from "../machines";
 import { serviceNames } from "./assignment";
 import { ANNOUNCES, L2_POLICY, IP_POOL_TEMPLATE } from "./inventory";
@@ -61,7 +61,7 @@ function withoutPolicy(pool: IpPool, inventory: IpInventory): ServiceFault[] {
 }
 
 /** Whether an object of MetalLB announces the pool. Its selectors are not evaluated. */
-function mayAdvertise({ type, content }: Placed, { subject }: IpPool): boolean {
+function mayAdvertise({ type, content }: FitSubject, { subject }: IpPool): boolean {
   if (!["L2Advertisement", "BGPAdvertisement"].includes(type)) return false;
   const names = listAt(content, "spec", "ipAddressPools");
   const hasSelector = listAt(content, "spec", "ipAddressPoolSelectors").length > 0;
@@ -113,7 +113,7 @@ function ofValues({ facts, cilium, policies }: IpInventory): ServiceFault[] {
   return fault(["kubeProxyReplacement"], "announcements require kubeProxyReplacement");
 }
 
-function ofNodes(policy: Placed, facts: FitFacts): ServiceFault | undefined {
+function ofNodes(policy: FitSubject, facts: FitFacts): ServiceFault | undefined {
   const path = ["spec", "nodeSelector"];
   const selector = parseLabelSelector(dig(policy.content, ...path));
   const workers = facts.workers.filter((vm) =>
@@ -138,7 +138,7 @@ function ofNodes(policy: Placed, facts: FitFacts): ServiceFault | undefined {
 
 /** Finds announcements from a nat or routed network. The site checks its own range. */
 function behindHost(
-  subject: Placed,
+  subject: FitSubject,
   announcers: readonly VmModel[],
   facts: FitFacts,
 ): ServiceFault | undefined {

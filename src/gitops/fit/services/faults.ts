@@ -3,7 +3,7 @@
  * the Service gets one, and a node announces it. Pure.
  */
 import type { ValueFault } from "../../releases/fault";
-import type { Placed } from "../facts";
+import type { FitSubject } from "../facts";
 import { ipAnnouncementFaults } from "./announcement";
 import { ipAssignmentFaults } from "./assignment";
 import type { IpInventory, ServiceFault } from "./inventory";
@@ -15,9 +15,9 @@ import { metalLbFaults, ipPoolFaults, ipPoolRangeFaults } from "./pools";
  */
 export function serviceFaults(
   inventory: IpInventory,
-  known: ReadonlyMap<Placed, readonly ValueFault[]>,
+  known: ReadonlyMap<FitSubject, readonly ValueFault[]>,
 ): ServiceFault[] {
-  const isSound = (subject: Placed | undefined): boolean =>
+  const isSound = (subject: FitSubject | undefined): boolean =>
     subject === undefined || (known.get(subject) ?? []).length === 0;
   const soundPools = inventory.pools.filter(({ subject }) => isSound(subject));
   const ofBlocks = ipPoolFaults(soundPools, inventory);

@@ -7,7 +7,7 @@ import type { AddressSpan } from "../../../contract/addressSpans";
 import type { ValueFault } from "../../releases/fault";
 import { dig, isTrueAt, listAt, scalarText, textAt, textMapAt } from "../../tree/json";
 import { SECRET_STUB } from "../../tree/sops";
-import type { FitFacts, Placed } from "../facts";
+import type { FitFacts, FitSubject } from "../facts";
 import { findServiceIpRequests } from "./requests";
 import type { ServiceRequest } from "./requests";
 
@@ -28,7 +28,7 @@ export interface IpBlock {
 }
 
 export interface IpPool {
-  subject: Placed;
+  subject: FitSubject;
   isOfCilium: boolean;
   blocks: IpBlock[];
   spans: AddressSpan[];
@@ -40,15 +40,15 @@ export interface IpPool {
 
 export interface IpInventory {
   facts: FitFacts;
-  subjects: readonly Placed[];
+  subjects: readonly FitSubject[];
   requests: ServiceRequest[];
   pools: IpPool[];
   /** The policies of Cilium that announce the addresses of load balancers. */
-  policies: Placed[];
+  policies: FitSubject[];
   /** The release of Cilium. */
-  cilium: Placed | undefined;
+  cilium: FitSubject | undefined;
   /** The release or a workload of MetalLB. */
-  metalLb: Placed | undefined;
+  metalLb: FitSubject | undefined;
   /** The cluster may have pools and policies that were not read. */
   isPartial: boolean;
   /** Something else than these pools gives addresses to Services without a class. */
@@ -57,7 +57,7 @@ export interface IpInventory {
 
 /** Without `subject`, it is a fault of the key `cluster.loadBalancer`. */
 export interface ServiceFault extends ValueFault {
-  subject?: Placed;
+  subject?: FitSubject;
 }
 
 const OTHER_PROGRAMS = /metallb|kube-vip|purelb|openelb|loxilb|cloud-(provider|controller)/i;
@@ -69,7 +69,7 @@ export const mayAffectServiceIps = (kind: string): boolean =>
 
 /** Collects the Services, pools and policies. `hasUnread`: a part of the tree was not read. */
 export function readLoadBalancerSetup(
-  subjects: readonly Placed[],
+  subjects: readonly FitSubject[],
   facts: FitFacts,
   hasUnread: boolean,
 ): IpInventory {
@@ -96,7 +96,7 @@ export function readLoadBalancerSetup(
 }
 
 /** The name of a chart, or the images of a workload. */
-function programsOf({ type, content }: Placed): string {
+function programsOf({ type, content }: FitSubject): string {
   const containers = listAt(content, "spec", "template", "spec", "containers");
   return [type, ...containers.map((one) => textAt(one, "image"))].join(" ");
 }
@@ -105,7 +105,7 @@ function programsOf({ type, content }: Placed): string {
  * A chart can get whole objects as values, or be the user's own configuration of Cilium or MetalLB.
  * MetalLB up to 0.12 has its pools in the value `configInline`.
  */
-function mayRenderPools({ type, content, release }: Placed): boolean {
+function mayRenderPools({ type, content, release }: FitSubject): boolean {
   if (release === undefined) return false;
   if (dig(content, "configInline", "address-pools") !== undefined) return true;
   return (
@@ -113,7 +113,7 @@ function mayRenderPools({ type, content, release }: Placed): boolean {
   );
 }
 
-function poolOf(subject: Placed): IpPool {
+function poolOf(subject: FitSubject): IpPool {
   const spec = dig(subject.content, "spec");
   const isOfCilium = subject.type === POOL;
   // Cilium up to 1.14 has `cidrs`.
@@ -141,7 +141,7 @@ function poolOf(subject: Placed): IpPool {
 export const ANNOUNCES = ["l2announcements", "enabled"];
 
 /** Whether a value of Cilium is true. Older charts have `strict` for it. */
-export const isOn = (cilium: Placed | undefined, ...path: string[]): boolean =>
+export const isOn = (cilium: FitSubject | undefined, ...path: string[]): boolean =>
   ["true", "strict"].includes(scalarText(dig(cilium?.content, ...path)));
 
 /** Whether a pool has blocks. The template's pool has none in a site without a range. */

@@ -9,10 +9,10 @@ import type { Json, JsonMap } from "../../tree/json";
 import { kubeKey, objectLabel } from "../../tree/objects";
 import { SECRET_STUB } from "../../tree/sops";
 import { splitIntoWords } from "../facts";
-import type { Placed } from "../facts";
+import type { FitSubject } from "../facts";
 
 export interface ServiceRequest {
-  subject: Placed;
+  subject: FitSubject;
   /** For messages: `Service default/shop`. */
   name: string;
   /** The key that makes it a load balancer. */
@@ -45,18 +45,18 @@ const BY_DEFAULT = new Map([
 ]);
 
 /** Undefined if the chart has none, or if values that were not read may state another type. */
-const defaultPathOf = ({ type, release }: Placed): string[] | undefined =>
+const defaultPathOf = ({ type, release }: FitSubject): string[] | undefined =>
   release?.isIncomplete === true ? undefined : BY_DEFAULT.get(type);
 
 /** The values, with a map at the path of the chart's default Service. */
-function withDefaultService(subject: Placed): JsonMap {
+function withDefaultService(subject: FitSubject): JsonMap {
   const path = defaultPathOf(subject) ?? [];
   const empty = path.reduceRight<JsonMap>((inner, key) => ({ [key]: inner }), {});
   return helmMerge(empty, subject.content);
 }
 
 /** Lists the load balancers that Services, Gateways and the values of charts ask for. */
-export function findServiceIpRequests(subjects: readonly Placed[]): ServiceRequest[] {
+export function findServiceIpRequests(subjects: readonly FitSubject[]): ServiceRequest[] {
   const all = subjects.flatMap((subject) => {
     if (subject.release !== undefined) return inValues(subject, withDefaultService(subject), []);
     if (subject.type === "Gateway") return hasService(subject, subjects) ? ofGateway(subject) : [];
@@ -69,7 +69,7 @@ export function findServiceIpRequests(subjects: readonly Placed[]): ServiceReque
 
 /** `metadata` and `spec`: the paths of the maps with the annotations, and with the other keys. */
 function requestOf(
-  subject: Placed,
+  subject: FitSubject,
   path: string[],
   metadata: string[],
   spec: string[],
@@ -103,13 +103,13 @@ function requestOf(
   };
 }
 
-const addressesAt = ({ content }: Placed, path: string[]): ServiceRequest["fixed"] =>
+const addressesAt = ({ content }: FitSubject, path: string[]): ServiceRequest["fixed"] =>
   splitIntoWords(digPath(content, path))
     .filter(isIp)
     .map((address) => ({ address: canonicalIp(address), path }));
 
 /** Charts have the keys of a Service in a map below a key such as `service` or `serviceDns`. */
-function inValues(subject: Placed, value: Json | undefined, path: string[]): ServiceRequest[] {
+function inValues(subject: FitSubject, value: Json | undefined, path: string[]): ServiceRequest[] {
   if (!isJsonMap(value) || dig(value, "enabled") === false) return [];
   const isOff = subject.type === "cilium" && path.length === 1 && !isTrueAt(value, "enabled");
   if (isOff || (subject.type === "cilium" && isTrueAt(value, "hostNetwork", "enabled"))) return [];
@@ -136,7 +136,7 @@ const PARAMETERS = /^(EnvoyProxy|NginxProxy|GatewayParameters|CiliumGatewayClass
 const OTHER_TYPE = /ClusterIP|NodePort|loadBalancerClass|"mergeGateways":true/;
 
 /** Whether the controller of a Gateway creates a Service of the type LoadBalancer for it. */
-function hasService({ content }: Placed, subjects: readonly Placed[]): boolean {
+function hasService({ content }: FitSubject, subjects: readonly FitSubject[]): boolean {
   const className = textAt(content, "spec", "gatewayClassName");
   const isChanged = subjects.some(({ type, content: other }) => {
     if (type === "cilium") return isTrueAt(other, "gatewayAPI", "hostNetwork", "enabled");
@@ -152,7 +152,7 @@ function hasService({ content }: Placed, subjects: readonly Placed[]): boolean {
 const isOfOtherType = (content: Json): boolean => OTHER_TYPE.test(JSON.stringify(content));
 
 /** Only Cilium's controller asks the pool for the addresses in `spec.addresses`. */
-function ofGateway(subject: Placed): ServiceRequest[] {
+function ofGateway(subject: FitSubject): ServiceRequest[] {
   const own = ["spec", "infrastructure"];
   const request = requestOf(subject, ["spec", "gatewayClassName"], own, own);
   const isOfCilium = textAt(subject.content, "spec", "gatewayClassName") === "cilium";
