@@ -2,9 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { errorWithoutRemedy } from "../../base/errors";
 import type { PvcOutcome } from "../clients/agent";
+import { findPresentGeneration, readNotedGeneration } from "../clients/generations";
 import type { PlacedPvc } from "../clients/placement";
 import { pvcPathInSnapshot, readSnapshotTags } from "../clients/receipts";
-import type { ListedSnapshot } from "../clients/receipts";
+import type { BackupAttempt, ListedSnapshot } from "../clients/receipts";
 import { getPvc, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc } from "../../clients/kube/volumes";
 import { PVC_ACCEPTED, PVC_DATA_SINCE, MOVED_FROM, REATTACHED } from "../contract/pvcBackups";
@@ -27,6 +28,10 @@ const MAX_CAUSE_LENGTH = 300;
 export interface PvcToBackUp extends PlacedPvc {
   /** Its snapshots and receipts in the bucket. */
   listed: readonly ListedSnapshot[];
+  /** Also those under its former names. */
+  attempts: readonly BackupAttempt[];
+  /** The next number of the bucket. */
+  serial: number;
 }
 
 /** The share of one PVC in the attempt. */
@@ -80,17 +85,19 @@ function beginPart(worker: Worker, target: PvcToBackUp, shared: AttemptSettings[
 }
 
 /** The fields by which backups/clients/history.ts tells the volumes of a PVC apart. */
-function describeVolume({ claim: { metadata, spec }, volume }: PlacedPvc): AttemptSettings["tags"] {
-  const accepted = metadata.annotations[PVC_ACCEPTED];
-  const isChosen =
-    REATTACHED in metadata.annotations || PVC_DATA_SINCE in volume.metadata.annotations;
+function describeVolume(target: PvcToBackUp): AttemptSettings["tags"] {
+  const { claim: pvc, volume, attempts, serial } = target;
+  const { annotations, creationTimestamp } = pvc.metadata;
+  const name = pvc.spec.volumeName;
+  const isChosen = PVC_ACCEPTED in annotations || PVC_DATA_SINCE in volume.metadata.annotations;
+  const noted = Math.max(readNotedGeneration(volume), readNotedGeneration(pvc));
+  const generation = findPresentGeneration({ name, generation: noted, isChosen }, attempts);
   return {
-    volume: spec.volumeName,
+    volume: name,
     from: volume.metadata.annotations[MOVED_FROM],
-    since: metadata.creationTimestamp,
-    accepted: String(accepted !== undefined || isChosen),
-    // After a restore, the annotation has no time.
-    chosen: Number.isNaN(Date.parse(accepted ?? "")) ? undefined : accepted,
+    since: creationTimestamp,
+    accepted: String(isChosen || REATTACHED in annotations),
+    generation: String(generation === Infinity ? serial : generation),
   };
 }
 
@@ -182,7 +189,7 @@ async function endPart(worker: Worker, part: Part): Promise<PvcOutcome[]> {
   const result = read === undefined ? "failed" : ofSnapshot;
   const outcome = { claim: pvcTitle(claim.metadata), result, fault, cause, pauseMs } as const;
   try {
-    const fields = { read, moment: moment?.toISOString(), result, fault };
+    const fields = { read, moment: moment?.toISOString(), result, fault, serial: `${part.serial}` };
     await saveReceipt(worker, settings, { ...fields, cause: cause?.slice(0, MAX_CAUSE_LENGTH) });
     return [outcome];
   } catch (error) {

@@ -3,8 +3,10 @@ import { createHash } from "node:crypto";
 import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { BackupRunRequest, PvcOutcome } from "../clients/agent";
+import { findNextSerial, readNotedGeneration } from "../clients/generations";
 import { placePvcs } from "../clients/placement";
 import { groupByPvc } from "../clients/receipts";
+import { followPvcRenames } from "../clients/renames";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { getOrCreate, sum } from "../../contract/collections";
 import { unlessThrown } from "../../contract/errors";
@@ -60,18 +62,24 @@ interface NamespaceToBackUp {
 
 /** In the order of their backups. */
 async function listNamespaces(worker: Worker): Promise<NamespaceToBackUp[]> {
-  const [placed, snapshots] = await Promise.all([
+  const [placed, all] = await Promise.all([
     placePvcs(worker.objects, worker.settings),
-    worker.restic.listSnapshots().then(groupByPvc),
+    worker.restic.listSnapshots(),
   ]);
+  const volumes = placed.map(({ volume }) => volume);
+  const snapshots = groupByPvc(all);
+  const histories = followPvcRenames(all, volumes);
+  const serial = findNextSerial(all, volumes.map(readNotedGeneration));
   const namespaces = new Map<string, NamespaceToBackUp>();
   for (const one of placed.filter(({ volume }) => volume.spec.volumeMode !== "Block")) {
     const name = one.claim.metadata.namespace;
     const count = one.owedSiblings;
     const namespace = getOrCreate(namespaces, name, () => ({ name, own: [], count }));
     namespace.count += 1;
-    const listed = snapshots.get(pvcTitle(one.claim.metadata)) ?? [];
-    if (one.node === worker.node) namespace.own.push({ ...one, listed });
+    const title = pvcTitle(one.claim.metadata);
+    const listed = snapshots.get(title) ?? [];
+    const attempts = histories.get(title)?.attempts ?? [];
+    if (one.node === worker.node) namespace.own.push({ ...one, listed, attempts, serial });
   }
   // What has got the agent killed comes last, and before it what is most likely to: many files.
   const ranked = [...namespaces.values()].map((namespace) => ({

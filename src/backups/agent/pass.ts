@@ -26,7 +26,7 @@ export interface AttemptSettings {
   isReplaced: () => Promise<boolean>;
 }
 
-/** A snapshot of the former volume with a later time would look like that of a second cluster. */
+/** A snapshot of the former volume that is made later would look like that of a second cluster. */
 export class VolumeReplaced extends Error {}
 
 const LOCK_WAIT_MS = 3_600_000;

@@ -56,8 +56,8 @@ export const backupCheckResult = z.object({
   isCallConfirmed: z.boolean(),
   /** Which part of the data the next check reads back, from 1 to `checkDays`. */
   nextShare: z.int().min(1),
-  /** The backups of other clusters until then are reported already. */
-  writersChecked: z.iso.datetime().optional(),
+  /** The ID of each cluster's last backup, by its identity. Those are reported already. */
+  lastBackups: z.record(z.string(), z.string()).optional(),
   /** When each repository was last pruned. */
   pruned: z.partialRecord(repository, z.iso.datetime()).default({}),
 });

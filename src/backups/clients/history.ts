@@ -15,11 +15,18 @@
  * A rehearsal of `recover` leaves the same facts, but there the earlier volume is the right one. So
  * each volume gets its backups, and only the user chooses between two that were in use together.
  */
-import { PVC_ACCEPTED, PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../contract/pvcBackups";
+import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../contract/pvcBackups";
 import { plural } from "../../contract/plural";
 import { isProvisionedName } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
-import { isSnapshotIncomplete } from "./receipts";
+import {
+  FIRST_GENERATION,
+  findPresentGeneration,
+  isSnapshotAfter,
+  isSnapshotOfTwoWriters,
+  readNotedGeneration,
+} from "./generations";
+import { compareBackups, isSnapshotIncomplete, snapshotGeneration } from "./receipts";
 import type { PvcSnapshot } from "./receipts";
 
 /** Each list begins with the oldest. */
@@ -37,50 +44,28 @@ export interface PvcHistory {
 export const volumeDataSince = ({ metadata }: PersistentVolume): number =>
   Date.parse(metadata.annotations[PVC_DATA_SINCE] ?? metadata.creationTimestamp);
 
-/** When the volume became that of its PVC, or when the user has last accepted it. */
-export const volumeChosenAt = (volume: PersistentVolume): number =>
-  Math.max(
-    volumeDataSince(volume),
-    Date.parse(volume.metadata.annotations[PVC_ACCEPTED] ?? "") || 0,
-  );
-
-/** Kubernetes states its times in whole seconds. */
-export const isSnapshotAfter = ({ time }: PvcSnapshot, moment: number): boolean =>
-  Date.parse(time) >= moment + 1000;
-
-/** When the PVC of a snapshot was made, or its volume last accepted. NaN if not recorded. */
-export const snapshotPvcSince = ({ receipt }: PvcSnapshot): number =>
-  Math.max(Date.parse(receipt?.since ?? ""), Date.parse(receipt?.chosen ?? "") || 0);
-
-/** Whether the PVC had a later volume when the snapshot was made. One cluster cannot do that. */
-const isOfReplacedVolume = (snapshot: PvcSnapshot, other: PvcSnapshot): boolean =>
-  other.receipt?.volume !== snapshot.receipt?.volume &&
-  snapshotPvcSince(other) > snapshotPvcSince(snapshot) &&
-  isSnapshotAfter(snapshot, snapshotPvcSince(other));
-
-/** Whether two clusters had the PVC then. `all`: its snapshots. */
-export const isSnapshotOfTwoWriters = (
-  snapshot: PvcSnapshot,
-  all: readonly PvcSnapshot[],
-): boolean =>
-  all.some((other) => isOfReplacedVolume(snapshot, other) || isOfReplacedVolume(other, snapshot));
-
 /** `volume`: undefined for a PVC that has none yet. */
 export function dividePvcHistory(
   snapshots: readonly PvcSnapshot[],
   volume: PersistentVolume | undefined,
 ): PvcHistory {
-  const all = snapshots.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const all = snapshots.toSorted(compareBackups);
   if (volume === undefined) return { all, own: [], unrestored: all, foreign: [] };
   const { name, annotations } = volume.metadata;
-  const since = volumeDataSince(volume);
-  const isAccepted = PVC_DATA_SINCE in annotations;
+  const noted = readNotedGeneration(volume);
+  // A cluster that was restored from its backup has forgotten the choices since then.
+  const isLaterChoice = (one: PvcSnapshot): boolean =>
+    one.receipt?.volume === name &&
+    one.receipt.accepted === true &&
+    snapshotGeneration(one) > Math.max(noted, FIRST_GENERATION);
+  const isChosen =
+    PVC_DATA_SINCE in annotations || (isProvisionedName(name) && all.some(isLaterChoice));
+  const generation = findPresentGeneration({ name, generation: noted, isChosen }, all);
   const foreign = all.filter(
     (one) =>
       (one.receipt?.volume ?? name) !== name &&
       one.id !== annotations[RESTORED_SNAPSHOT] &&
-      isSnapshotAfter(one, since) &&
-      (isAccepted || snapshotPvcSince(one) > since),
+      (snapshotGeneration(one) >= generation || (isChosen && isSnapshotAfter(one, generation))),
   );
   const isOwn = ({ id, time, receipt }: PvcSnapshot): boolean => {
     if (id === annotations[RESTORED_SNAPSHOT]) return true;
@@ -89,9 +74,9 @@ export function dividePvcHistory(
     if (isProvisionedName(receipt?.volume ?? "")) return true;
     // With a second writer, a snapshot that names no volume can be of either.
     if (receipt?.volume === undefined && foreign.length > 0) return false;
-    return Date.parse(time) >= since;
+    return Date.parse(time) >= volumeDataSince(volume);
   };
-  const unrestored = isAccepted ? [] : all.filter((one) => !isOwn(one) && !foreign.includes(one));
+  const unrestored = isChosen ? [] : all.filter((one) => !isOwn(one) && !foreign.includes(one));
   return { all, own: all.filter(isOwn), unrestored, foreign };
 }
 
@@ -126,8 +111,16 @@ export function choosePvcSnapshot(
   if (!own.includes(snapshot) && followsUnrestoredVolume(snapshot.receipt.volume, all)) {
     return { doubt: "its last volume had replaced another one without a restore" };
   }
+  if (!own.includes(snapshot) && all.some((one) => isOfUnorderedVolume(one, snapshot))) {
+    return { doubt: "an earlier release has not recorded the order of its volumes" };
+  }
   return { snapshot };
 }
+
+const isOfUnorderedVolume = (one: PvcSnapshot, other: PvcSnapshot): boolean =>
+  one.receipt?.volume !== undefined &&
+  one.receipt.volume !== other.receipt?.volume &&
+  snapshotGeneration(one) === snapshotGeneration(other);
 
 /** The last good backup before the first loss that nobody has restored. */
 export function findUnrestoredSnapshot(
@@ -181,8 +174,9 @@ export function describePvcHistory(history: PvcHistory, chosen?: PvcSnapshot): s
       : " (other volume)";
   const writerNote = (one: PvcSnapshot): string =>
     foreign.includes(one) || isSnapshotOfTwoWriters(one, all) ? " (second writer)" : "";
-  return all
-    .filter((_, index) => !chosen || Math.abs(index - all.indexOf(chosen)) <= NEIGHBOURS)
+  const byTime = all.toSorted((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  return byTime
+    .filter((_, index) => !chosen || Math.abs(index - byTime.indexOf(chosen)) <= NEIGHBOURS)
     .map(
       (one) =>
         `${one === chosen ? ">" : " "} ${describeClaimSnapshot(one)}` +

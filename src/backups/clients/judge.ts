@@ -11,14 +11,12 @@ import type { BackupSettings } from "../contract/backups";
 import { PVC_ACCEPTED, RESTORING_PVC } from "../contract/pvcBackups";
 import { isVolumeReleased, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume } from "../../clients/kube/volumes";
+import { FIRST_GENERATION, isSnapshotAfter, readNotedGeneration } from "./generations";
 import {
   dividePvcHistory,
   findUnrestoredSnapshot,
   formatSnapshotTime,
   isBackupFromFuture,
-  isSnapshotAfter,
-  snapshotPvcSince,
-  volumeChosenAt,
   volumeDataSince,
 } from "./history";
 import type { PvcHistory } from "./history";
@@ -95,7 +93,6 @@ interface BoundClaim {
   title: string;
   pvc: KubePvc;
   volume: PersistentVolume;
-  /** Without those from the future. */
   attempts: BackupAttempt[];
   history: PvcHistory;
   newest: string | undefined;
@@ -132,20 +129,23 @@ export function judgePvcBackups(facts: BackupFacts, now: number): PvcBackups {
 }
 
 /** Whether the user has since said that the PVC goes on without the data of this backup. */
-const isGivenUp = ({ time }: { time: string }, { metadata }: KubePvc): boolean =>
-  Date.parse(time) < Date.parse(metadata.annotations[PVC_ACCEPTED] ?? "");
+const isGivenUp = (backup: Pick<BackupAttempt, "receipt">, pvc: KubePvc): boolean =>
+  wasPvcAccepted(pvc) && !isSnapshotAfter(backup, readNotedGeneration(pvc) || FIRST_GENERATION);
+
+/** After a restore by an earlier release, the annotation has no time. */
+const wasPvcAccepted = ({ metadata }: KubePvc): boolean =>
+  !Number.isNaN(Date.parse(metadata.annotations[PVC_ACCEPTED] ?? ""));
 
 function joinClaim(
   pvc: KubePvc,
   volume: PersistentVolume,
-  all: readonly BackupAttempt[],
+  attempts: BackupAttempt[],
   now: number,
 ): BoundClaim {
   const isPast = (one: { time: string }): boolean => !isBackupFromFuture(one.time, now);
-  const snapshots = all.flatMap(({ snapshot }) => snapshot ?? []);
+  const snapshots = attempts.flatMap(({ snapshot }) => snapshot ?? []);
   const history = dividePvcHistory(snapshots, volume);
   const newest = history.own.findLast((one) => isPast(one) && !isSnapshotIncomplete(one))?.time;
-  const attempts = all.filter(isPast);
   return { title: pvcTitle(pvc.metadata), pvc, volume, attempts, history, newest };
 }
 
@@ -154,7 +154,7 @@ function judgeClaim(bound: BoundClaim, facts: BackupFacts, now: number): JudgedF
   const { title, pvc } = bound;
   if (pvc.spec.volumeMode === "Block") return [{ kind: "block", claim: title }];
   const writer = findSecondWriter(bound);
-  const fault = findReplacedVolume(bound, facts) ?? findFailedAttempt(bound);
+  const fault = findReplacedVolume(bound, facts) ?? findFailedAttempt(bound, now);
   const faults = [writer, fault].filter((one) => one !== undefined);
   const isLate = fault === undefined && isOverdue(bound, facts.settings, now);
   return isLate ? [...faults, { kind: "overdue", claim: title }] : faults;
@@ -171,16 +171,12 @@ function isOverdue({ volume, newest }: BoundClaim, settings: InstalledBackups, n
 
 /** `pvc accept` declines all that the other cluster has written until then. */
 function findSecondWriter(bound: BoundClaim): JudgedFault | undefined {
-  const { title, pvc, volume, attempts, history, newest } = bound;
-  // A cluster that was restored from its backup has forgotten the choices since then.
-  const ofReceipts = history.own.map((one) => snapshotPvcSince(one) || 0);
-  const chosenAt = Math.max(volumeChosenAt(volume), ...ofReceipts);
+  const { title, pvc, volume, attempts, newest } = bound;
   // A failed attempt has no snapshot, but also shows that the other cluster runs.
   const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "", storedAs: pvc.metadata });
   const { foreign } = dividePvcHistory(tries, volume);
-  const undeclined = foreign.filter((one) => isSnapshotAfter(one, chosenAt));
-  const last = undeclined.at(-1);
-  const saved = undeclined.filter(({ id }) => id !== "");
+  const last = foreign.at(-1);
+  const saved = foreign.filter(({ id }) => id !== "");
   const best = saved.findLast((one) => !isSnapshotIncomplete(one)) ?? saved.at(-1);
   const other = best && { snapshot: best.id, time: best.time };
   return last && { kind: "writer", claim: title, time: last.time, newest, other };
@@ -200,9 +196,14 @@ function findReplacedVolume(
 }
 
 /** An attempt without a receipt may still run. If it was killed, the backup becomes overdue. */
-function findFailedAttempt({ title, volume, attempts }: BoundClaim): JudgedFault | undefined {
+function findFailedAttempt(
+  { title, volume, attempts }: BoundClaim,
+  now: number,
+): JudgedFault | undefined {
   const { name } = volume.metadata;
-  const last = attempts.findLast(({ receipt }) => receipt && (receipt.volume ?? name) === name);
+  const last = attempts
+    .filter(({ time }) => !isBackupFromFuture(time, now))
+    .findLast(({ receipt }) => receipt && (receipt.volume ?? name) === name);
   if (last?.receipt === undefined) return undefined;
   const { result, fault, cause } = last.receipt;
   if (result === "complete") return undefined;

@@ -41,6 +41,7 @@ export const BACKUP_FAULTS = [
 export type BackupFault = (typeof BACKUP_FAULTS)[number];
 
 const rfc3339 = z.iso.datetime({ offset: true }).optional().catch(undefined);
+const count = z.coerce.number().optional().catch(undefined);
 
 const receipt = z.object({
   claim: z.string(),
@@ -50,8 +51,9 @@ const receipt = z.object({
   volume: z.string().optional(),
   /** When the PVC was made. It cannot have had another volume since. */
   since: z.string().optional(),
-  /** When the user had last run `pvc accept` for the PVC. */
-  chosen: z.string().optional(),
+  /** The order of volumes and backups, see generations.ts. A killed attempt has no serial. */
+  generation: count,
+  serial: count,
   /** Whether the user had restored, reattached or accepted this volume. */
   accepted: z.stringbool().optional(),
   fault: z.enum(BACKUP_FAULTS).optional().catch("error"),
@@ -63,7 +65,7 @@ const receipt = z.object({
   run: z.string().optional(),
   /** The one time of that run, and how many PVCs it had to back up. */
   runTime: rfc3339,
-  runPvcs: z.coerce.number().optional().catch(undefined),
+  runPvcs: count,
   /** When the pause began, or the live pass if nothing has changed. */
   moment: rfc3339,
   /** The worker. */
@@ -132,6 +134,16 @@ export interface BackupAttempt {
   drafts: string[];
 }
 
+type Backup = Pick<BackupAttempt, "time" | "snapshot" | "receipt">;
+
+/** 0 for a backup of an earlier release. */
+export const snapshotGeneration = ({ receipt, snapshot }: Omit<Backup, "time">): number =>
+  (receipt ?? snapshot?.receipt)?.generation ?? 0;
+
+/** The oldest first. A clock only orders the backups of one generation. */
+export const compareBackups = (a: Backup, b: Backup): number =>
+  snapshotGeneration(a) - snapshotGeneration(b) || Date.parse(a.time) - Date.parse(b.time);
+
 /** The snapshots and the receipts of each PVC, by NAMESPACE/NAME. Leaves out all others. */
 export function groupByPvc(all: readonly StoredSnapshot[]): Map<string, StoredSnapshot[]> {
   const groups = new Map<string, StoredSnapshot[]>();
@@ -161,7 +173,7 @@ export function listBackupAttempts(
   return [
     ...[...tagged.values()].flatMap((parts) => joinAttempt(parts, claim)),
     ...[...ofK8up.values()].flatMap((parts) => joinK8upSecond(parts)),
-  ].sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  ].sort(compareBackups);
 }
 
 /** restic splits a tag at a comma, so the values are encoded as in a URL. */

@@ -13,8 +13,9 @@ import { MOVED_FROM } from "../contract/pvcBackups";
 import { getOrCreate } from "../../contract/collections";
 import { isProvisionedName, pvcTitle } from "../../clients/kube/volumes";
 import type { PersistentVolume, PvcName } from "../../clients/kube/volumes";
+import { FIRST_GENERATION, readNotedGeneration } from "./generations";
 import { volumeDataSince } from "./history";
-import { groupByPvc, listBackupAttempts } from "./receipts";
+import { compareBackups, groupByPvc, listBackupAttempts, snapshotGeneration } from "./receipts";
 import type { BackupAttempt, PvcSnapshot, StoredSnapshot } from "./receipts";
 
 export interface BackedUpPvc {
@@ -37,6 +38,7 @@ interface Rename {
   /** When the new name got the volume, and when it first tried a backup, in milliseconds. */
   since: number;
   firstTry: number;
+  generation: number;
 }
 
 const timeOf = ({ time }: BackupAttempt): number => Date.parse(time);
@@ -58,7 +60,7 @@ export function followPvcRenames(
       .filter(({ from }) => !heirs.includes(from))
       .flatMap((rename) => takeUntilRename(collect(rename.from, [...heirs, title]), rename));
     const attempts = new Set([...inherited, ...(stored.get(title) ?? [])]);
-    return [...attempts].sort((a, b) => timeOf(a) - timeOf(b));
+    return [...attempts].sort(compareBackups);
   };
   const claims = new Map<string, AttemptedPvc>();
   for (const title of [...new Set([...stored.keys(), ...renames.keys()])].sort()) {
@@ -98,14 +100,16 @@ function findRenames(
     for (const one of attempts) {
       const { from, volume, since = one.time } = readReceipt(one) ?? {};
       if (from === undefined || volume === undefined) continue;
-      add(title, { from, volume, since: Date.parse(since), firstTry: timeOf(one) });
+      const generation = snapshotGeneration(one);
+      add(title, { from, volume, since: Date.parse(since), firstTry: timeOf(one), generation });
     }
   }
   for (const one of volumes) {
     const from = one.metadata.annotations[MOVED_FROM];
     if (from === undefined) continue;
     const rename = { from, volume: one.metadata.name, since: volumeDataSince(one) };
-    add(pvcTitle(one.spec.claimRef), { ...rename, firstTry: Infinity });
+    const generation = readNotedGeneration(one) || FIRST_GENERATION;
+    add(pvcTitle(one.spec.claimRef), { ...rename, firstTry: Infinity, generation });
   }
   // After two renames without a backup between them, only the volume's UID leads to the first name.
   for (const [title, ofTitle] of renames) {
@@ -124,8 +128,11 @@ const isBeforeRename = (one: BackupAttempt, { volume, firstTry }: Rename): boole
 /** The former name may have gone on with another volume. Those backups stay behind. */
 function takeUntilRename(former: readonly BackupAttempt[], rename: Rename): BackupAttempt[] {
   const last = former.findLast((one) => isBeforeRename(one, rename));
-  const end = last === undefined ? rename.since : timeOf(last);
-  return former.filter((one) => timeOf(one) <= end);
+  if (last !== undefined) return former.slice(0, former.indexOf(last) + 1);
+  return former.filter((one) => {
+    const generation = snapshotGeneration(one);
+    return generation > 0 ? generation < rename.generation : timeOf(one) <= rename.since;
+  });
 }
 
 function markFormerNames(

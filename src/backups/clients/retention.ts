@@ -158,7 +158,6 @@ function keepAttempts(all: readonly BackupAttempt[], retention: BackupRetention)
     ),
     ...lines.flatMap(keepEndOfLine),
     ...lines.flatMap((line) => line.slice(-LAST_ATTEMPTS).filter((one) => !isGood(one))),
-    ...lines.flatMap((line) => keepOrderOfLines(line, all)),
   ];
 }
 
@@ -169,8 +168,8 @@ function keepAttempts(all: readonly BackupAttempt[], retention: BackupRetention)
 function splitIntoLines(attempts: readonly BackupAttempt[]): BackupAttempt[][] {
   const lines = new Map<string, BackupAttempt[]>();
   for (const one of attempts) {
-    const { volume, since, chosen, accepted = false } = one.snapshot?.receipt ?? one.receipt ?? {};
-    getOrCreate(lines, JSON.stringify([volume, since, chosen, accepted]), () => []).push(one);
+    const { volume, since, generation, accepted } = one.snapshot?.receipt ?? one.receipt ?? {};
+    getOrCreate(lines, JSON.stringify([volume, since, generation, accepted]), () => []).push(one);
   }
   return [...lines.values()];
 }
@@ -181,23 +180,6 @@ const keepEndOfLine = (line: readonly BackupAttempt[]): BackupAttempt[] =>
     line.findLast(isGood),
     line.findLast((one) => isGood(one) && one.snapshot?.content?.files !== 0),
     line.findLast(({ snapshot }) => snapshot),
+    line.findLast(({ snapshot, receipt }) => snapshot && receipt),
     line.findLast(({ receipt }) => receipt),
   ].filter((one) => one !== undefined);
-
-/**
- * history.ts tells by the first backup of a line which volume it has replaced. If two clusters have
- * written in turns, the ends of the lines do not show that. So that beginning stays.
- */
-function keepOrderOfLines(
-  line: readonly BackupAttempt[],
-  all: readonly BackupAttempt[],
-): BackupAttempt[] {
-  const withData = all.filter(({ snapshot }) => snapshot);
-  const own = line.filter(({ snapshot }) => snapshot);
-  const [first] = own;
-  if (first === undefined) return [];
-  const start = withData.indexOf(first);
-  const before = splitIntoLines(withData.slice(0, start)).flatMap(keepEndOfLine);
-  const isInterrupted = withData[start + own.length - 1] !== own.at(-1);
-  return isInterrupted ? [...before, first] : before;
-}

@@ -23,6 +23,7 @@ import { oweData } from "../clients/owed/records";
 import type { OwedRecord } from "../clients/owed/records";
 import { readOwedPvc } from "../clients/owed/savedPvc";
 import { RESTORED_WITHOUT } from "../../backups/contract/pvcBackups";
+import { noteChosenVolumes } from "../../backups/commands/pvcs/generation";
 import { ownCommand } from "../../contract/commands";
 import { dueVolume } from "../contract/owedData";
 import type { DataSource } from "../contract/owedData";
@@ -80,6 +81,8 @@ export async function settleOwedData(
     if (isMade || record.source.kind === "empty") ready.push(await fill(work, record, dialog));
   }
   for (const record of ready) await releaseInterim(work, record);
+  const chosen = ready.flatMap((record) => dueVolume(record) ?? []);
+  if (chosen.length > 0) await noteChosenVolumes(work, chosen);
   const ended = await handOverOwedData(work, ready);
   const all = await listPersistentVolumes(objects);
   return Promise.all(

@@ -1,8 +1,9 @@
 /** Which backup a restore takes, also if two clusters have made some. */
 import { join } from "node:path";
 import { z } from "zod";
-import { pause } from "../../../src/base/wait";
+import { findNextSerial } from "../../../src/backups/clients/generations";
 import { BACKUP_OPTIONS_ANNOTATION } from "../../../src/backups/contract/backups";
+import { listBucketSnapshots } from "../../../src/backups/observation/agent";
 import { REPOSITORIES, unpackRecordedBucket } from "../../../dev/lab/release/bucket";
 import { releasesWith } from "../../releases";
 import { cluster } from "./harness";
@@ -10,17 +11,20 @@ import { BackupNamespace, readFiles, snapshotIds } from "./namespace";
 
 const WITH_K8UP = "8f1316b0";
 
-/** Kubernetes states its times in whole seconds, so some steps must be one apart. */
-const nextSecond = () => pause(1000);
-
-/** Leaves a backup of `data` with the file `db`, as a cluster would whose volume is this old. */
-function backUpAsOtherCluster(space: BackupNamespace, since: Date, text: string) {
-  const tags = `attempt=1,volume=pvc-other,since=${since.toISOString()},accepted=true,read=live`;
+/** Leaves a backup of `data` with the file `db`, as a cluster would that has another volume. */
+async function backUpAsOtherCluster(
+  space: BackupNamespace,
+  volume: "earlier" | "later",
+  text: string,
+) {
+  const serial = findNextSerial(await listBucketSnapshots(space.agents), []);
+  const generation = volume === "later" ? serial : 1;
+  const tags = `attempt=1,volume=pvc-other,generation=${generation},accepted=true,read=live`;
   return space.sh(`save() { printf ${text} | restic backup --host=${space.name} --stdin "$@"; }
     unshare --mount sh -ec 'mount -t tmpfs tmpfs /data; mkdir /data/data
       printf ${text} >/data/data/db
       restic backup --host=${space.name} --tag=${tags} /data/data'
-    save --tag=${tags},result=complete --stdin-filename=/receipt:data`);
+    save --tag=${tags},serial=${serial},result=complete --stdin-filename=/receipt:data`);
 }
 
 /** The claim `data` has Monday's row, and a later line has Tuesday's. */
@@ -28,8 +32,7 @@ async function createRehearsed(name: string): Promise<BackupNamespace> {
   const space = await BackupNamespace.create(name);
   await space.addClaim("data", { db: "monday" });
   await space.backUp();
-  await backUpAsOtherCluster(space, new Date(), "tuesday");
-  await nextSecond();
+  await backUpAsOtherCluster(space, "later", "tuesday");
   return space;
 }
 
@@ -97,8 +100,7 @@ export function testChoiceOfSnapshot() {
     await space.restore("data");
     await space.write("data", { db: "tuesday" });
     await space.backUp();
-    await nextSecond();
-    await backUpAsOtherCluster(space, new Date(0), "old");
+    await backUpAsOtherCluster(space, "earlier", "old");
     expect(await space.run("pvc list two-writers/data")).toMatch(/\(second writer\)\n$/);
     await space.follow(await space.findings(), "pvc accept");
     expect(await space.findings()).toBe("");

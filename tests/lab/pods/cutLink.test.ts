@@ -100,6 +100,8 @@ soakDescribe("a cut link", () => {
   });
 
   test("the old cluster returns, and makes the newest backups", async () => {
+    // A cluster's first check only notes the backups of the others.
+    await program("pvc", "check");
     // Otherwise, chance would decide which of two VMs gets a packet.
     await cutLink("hv1");
     await joinLink("hv2");

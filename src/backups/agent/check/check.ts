@@ -10,7 +10,6 @@
  * A read that fails ends its part of the check. That is a fault which names the part, and the other
  * parts still run.
  */
-import { z } from "zod";
 import { takeReading } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
 import { CHECK_RESULT_API, readCheckResult, readClusterUpload } from "../../clients/check";
@@ -19,6 +18,7 @@ import { isBackupFromFuture } from "../../clients/history";
 import { readRepositoryIds } from "../../clients/installation";
 import type { InstalledBackups } from "../../clients/installation";
 import { judgePvcBackups, judgeClusterBackup } from "../../clients/judge";
+import { compareBackups } from "../../clients/receipts";
 import type { StoredSnapshot } from "../../clients/receipts";
 import type { Restic } from "../../clients/restic";
 import {
@@ -82,14 +82,14 @@ const PARTS: Record<string, (check: Check) => Promise<void>> = {
 export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheckResult> {
   const { objects, settings, status } = input;
   const last = await readCheckResult(objects);
-  const { nextShare = 1, writersChecked, pruned = {} } = last ?? {};
+  const { nextShare = 1, lastBackups, pruned = {} } = last ?? {};
   const result: BackupCheckResult = {
     time: "",
     faults: [],
     isUrlCalled: false,
     isCallConfirmed: false,
     nextShare: nextShare > settings.checkDays ? 1 : nextShare,
-    writersChecked,
+    lastBackups,
     pruned,
   };
   const check: Check = { ...input, result, hasReadClaims: false };
@@ -143,21 +143,15 @@ async function checkClusterBackups(check: Check): Promise<void> {
   if (settings.clusterSchedule === "none") return;
   const restic = check.restic.beside(CLUSTER_REPOSITORY_END);
   if (!(await openRepository(check, restic))) return;
-  const { identity, since } = await readClusterIdentity(objects);
+  const identity = await readClusterIdentity(objects);
   const failure = (await readClusterUpload(objects))?.fault;
   const now = Date.now();
-  const past = (await restic.listSnapshots())
-    .filter(({ time }) => !isBackupFromFuture(time, now))
-    .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+  const all = (await restic.listSnapshots()).sort(compareBackups);
+  reportSecondCluster(result, all, identity);
 
-  const other = past.findLast(({ hostname }) => hostname !== identity);
-  const reportedUntil = Math.max(since, Date.parse(result.writersChecked ?? "") || 0);
-  if (other !== undefined && Date.parse(other.time) > reportedUntil) {
-    result.faults.push({ kind: "twin", time: other.time });
-  }
-  result.writersChecked = new Date(now).toISOString();
-
-  const newest = past.findLast(({ hostname }) => hostname === identity);
+  const newest = all.findLast(
+    ({ hostname, time }) => hostname === identity && !isBackupFromFuture(time, now),
+  );
   result.faults.push(...judgeClusterBackup(settings, { newest: newest?.time, failure }, now));
   if (newest === undefined) return;
   // A recovery would use this one, and it is replaced before its share comes.
@@ -166,6 +160,22 @@ async function checkClusterBackups(check: Check): Promise<void> {
   await pruneIfDue(check, "cluster", restic, (all, retention) =>
     chooseClusterSnapshotsToForget(all, identity, retention, Date.now()),
   );
+}
+
+/** A cluster's first check only takes stock: the backups until then may be of its predecessors. */
+function reportSecondCluster(
+  result: BackupCheckResult,
+  oldestFirst: readonly StoredSnapshot[],
+  identity: string,
+): void {
+  const known = result.lastBackups ?? {};
+  const last = [...new Map(oldestFirst.map((one) => [one.hostname, one])).values()];
+  const other = last.find(({ hostname, id }) => hostname !== identity && known[hostname] !== id);
+  if (other && identity in known) result.faults.push({ kind: "twin", time: other.time });
+  result.lastBackups = {
+    [identity]: "",
+    ...Object.fromEntries(last.map(({ hostname, id }) => [hostname, id])),
+  };
 }
 
 /** No member can open this repository, so `up` reads it back. A temporary cluster has none. */
@@ -184,15 +194,12 @@ async function checkMembers({ objects, settings, result }: Check): Promise<void>
 }
 
 /** The identity is the host name of a cluster's snapshots: UID, or UID.SECONDS after a restore. */
-async function readClusterIdentity(objects: KubeRestClient) {
+async function readClusterIdentity(objects: KubeRestClient): Promise<string> {
   const namespace = await objects.get("/api/v1/namespaces/kube-system");
   if (!namespace?.metadata.uid) throw new Error("the namespace kube-system was not read");
-  const { uid, annotations, creationTimestamp } = namespace.metadata;
+  const { uid, annotations } = namespace.metadata;
   const restored = annotations[CLUSTER_RESTORED_ANNOTATION];
-  return {
-    identity: restored ? `${uid}.${restored}` : uid,
-    since: Math.max(Date.parse(z.string().parse(creationTimestamp)), 1000 * Number(restored ?? 0)),
-  };
+  return restored ? `${uid}.${restored}` : uid;
 }
 
 /** False after a fault. If a wiped repository is created again, only its ID shows that. */

@@ -61,7 +61,13 @@ export function chooseClusterLine<T extends ClusterBackupName>(
   const ofSite = untagged.filter(({ host = "" }) => !controllers.abandonedOn.includes(host));
   const unknown = untagged.filter(({ name }) => !ofSite.some((one) => one.name === name));
   const own = listed.filter((one) => ofSite.includes(one) || open[0]?.names.includes(one.name));
-  if (open.length > 1) {
+  // Uploads can fail. Such a backup is of the cluster that has made the one before it on its host.
+  const lastOnHosts = ofSite.filter((one) => one === listed.find(({ host }) => host === one.host));
+  const isOfOpenLine = ({ host }: T): boolean => {
+    const before = listed.find((one) => one.host === host && !untagged.includes(one));
+    return open[0]?.names.includes(before?.name ?? "") === true;
+  };
+  if (open.length > 1 || (lines.length > 1 && !lastOnHosts.every(isOfOpenLine))) {
     refuseRecovery(
       "the bucket has backups of several clusters, and no record tells which one is the site's. " +
         "Each restore, recovery and rehearsal begins another one",

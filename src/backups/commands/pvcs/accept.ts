@@ -21,6 +21,7 @@ import { askYesNo } from "../../../commands/terminal/question";
 import type { StackFlags } from "../../../commands/terminal/target";
 import type { Terminal } from "../../../commands/terminal/terminal";
 import { withPvcs } from "./command";
+import { noteChosenVolumes } from "./generation";
 import { findVolumeToKeep, giveUpOwedData } from "../../../pvcs/commands/settle";
 import type { PvcWork, PvcWorkWithHosts } from "../../../pvcs/commands/work";
 
@@ -84,10 +85,11 @@ async function endWait(work: PvcWorkWithHosts, records: readonly OwedRecord[]): 
 
 /** Lets the judge and the next receipts know of the choice. Returns whether it has a volume. */
 async function recordAcceptance(
-  { objects }: PvcWork,
+  work: PvcWork,
   name: PvcName,
   hasWaited: boolean,
 ): Promise<boolean> {
+  const { objects } = work;
   const claim = await getPvc(objects, name);
   const volumeName = claim?.spec.volumeName;
   const volume = volumeName ? await getPersistentVolume(objects, volumeName) : undefined;
@@ -95,7 +97,8 @@ async function recordAcceptance(
     const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
     throw new ProviderError("input", what, `To list the PVCs, run: ${ownCommand("status")}`);
   }
-  const accepted = { [PVC_ACCEPTED]: new Date().toISOString() };
+  const generation = await noteChosenVolumes(work, []);
+  const accepted = { [PVC_ACCEPTED]: new Date().toISOString(), ...generation };
   if (claim) await patchObject(objects, pvcApiPath(name), { metadata: { annotations: accepted } });
   if (volume === undefined) return false;
   const { annotations: marks, creationTimestamp } = volume.metadata;

@@ -1,5 +1,8 @@
 /** `pulumi-microvm reattach NAME...`: gives released volumes or directories to claims. */
 import { parseUrn } from "../../../base/urn";
+import { noteChosenVolumes } from "../../../backups/commands/pvcs/generation";
+import { openBackupAgents } from "../../../backups/observation/agent";
+import { KubeRestClient } from "../../../clients/kube/objectClient";
 import type { Pod } from "../../../clients/kube/objects";
 import type { PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
@@ -64,7 +67,17 @@ export function reattachCommand(
         async (name) =>
           (await findAdoption(context, name, flags.pvc)) ?? { name, claim: flags.pvc },
       );
-      return reattachVolumes(api, context, await Promise.all(targets), dialog);
+      const attached = await reattachVolumes(api, context, await Promise.all(targets), dialog);
+      const work = {
+        objects: new KubeRestClient(api, context),
+        agents: openBackupAgents(context),
+        call: context,
+      };
+      await noteChosenVolumes(
+        work,
+        attached.map(({ volume }) => volume),
+      );
+      return attached;
     });
     return endCommand(site, { ...describeResults(stack, done), before });
   });

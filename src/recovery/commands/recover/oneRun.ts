@@ -64,7 +64,8 @@ function listUsableBackups({ snapshot }: RestoreFate, line: PvcChoice["line"]): 
 
 /** A PVC that was deleted, or whose backups were turned off, must not take the others far back. */
 function isNoPartOf(run: BackupRun, { claim, snapshot }: RestoreFate, facts: PvcFacts): boolean {
-  const age = Date.parse(run.time) - snapshotMoment(snapshot);
+  // Two runs have the times of one schedule, whichever worker has made their backups.
+  const age = Date.parse(run.time) - Date.parse(snapshot.receipt?.runTime ?? snapshot.time);
   if (!run.isComplete || age < 0) return false;
   return age > BACKUPS_ENDED_MS || !isPvcCertain(claim, facts);
 }

@@ -5,11 +5,12 @@
  * worker stay together, and no pod needs to be known. They return to that worker. If it has left
  * the site or lacks the room, they go to the worker that has most room left.
  */
+import { snapshotGeneration } from "../../../backups/clients/receipts";
 import { getOrCreate, sum } from "../../../contract/collections";
 import { list } from "../../../contract/plural";
 import { BYTES_PER_MIB, MIB_PER_GIB, formatBytes, formatSize } from "../../../contract/sizes";
 import { refuseRecovery } from "../../../commands/terminal/errors";
-import { findVolumeOfPvc, namespaceOfPvc } from "./pvcFacts";
+import { findVolumeOfPvc, isClusterCurrent, namespaceOfPvc } from "./pvcFacts";
 import type { PvcFacts, PvcFate, RestoreFate, RestorePlace, WorkerRoom } from "./pvcFacts";
 
 /** With a larger share of its disk in use, a kubelet evicts pods. */
@@ -93,8 +94,8 @@ function findFormer({ claim, snapshot }: RestoreFate, facts: PvcFacts): string |
   const chosen = source?.kind === "backup" ? source.node : undefined;
   const volume = findVolumeOfPvc(claim, facts);
   // A restored cluster does not know that the PVC has moved since.
-  const { cluster } = facts;
-  const isLater = cluster.state === "from backup" && Date.parse(snapshot.time) > cluster.made;
+  const isLater =
+    !isClusterCurrent(facts) && snapshotGeneration(snapshot) > (volume?.generation ?? 0);
   const known = isLater ? [snapshot.receipt, volume] : [volume, snapshot.receipt];
   return chosen ?? known[0]?.node ?? known[1]?.node;
 }

@@ -15,8 +15,9 @@
  * one run, and each gets its worker.
  */
 import { DAY_MS } from "../../../base/wait";
+import { FIRST_GENERATION, isSnapshotAfter } from "../../../backups/clients/generations";
 import type { PvcSnapshot } from "../../../backups/clients/receipts";
-import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
+import { compareBackups, isSnapshotIncomplete } from "../../../backups/clients/receipts";
 import {
   hasStartedEmpty,
   isClusterCurrent,
@@ -34,10 +35,10 @@ import type {
   PlannedPvc,
 } from "./pvcFacts";
 import {
-  hasBackupAfter,
   hasSecondWriter,
   hasSurvived,
   isOnlyAttempted,
+  isWrittenBeside,
   lastCompleteSnapshot,
   listPvcVolumes,
   mayHaveData,
@@ -47,7 +48,7 @@ import type { SurveyedVolume } from "./cluster/volumes";
 import { alignToOneRun } from "./oneRun";
 import { placeRestoredPvcs } from "./placement";
 
-/** A PVC whose backups have ended so long before those of the others was probably deleted. */
+/** A PVC was probably deleted if another one has had backups for so long since its last one. */
 const DELETED_AFTER_MS = 8 * DAY_MS;
 
 /** The facts about one PVC. */
@@ -112,12 +113,14 @@ function listClaimsToPlan(facts: PvcFacts): string[] {
 
 function findEndsOfLines(volumes: PvcVolume[], facts: PvcFacts): PvcVolume[] {
   // If the cluster is current, a later volume than its own is that of another cluster.
-  const bound = isClusterCurrent(facts) ? volumes.findIndex((one) => one.bound) : -1;
-  const known = bound < 0 ? volumes : volumes.slice(0, bound + 1);
+  const bound = isClusterCurrent(facts) ? volumes.find((one) => one.bound) : undefined;
+  const known = volumes.filter(
+    (one) => bound === undefined || one === bound || one.generation < bound.generation,
+  );
   // A backup that the loss has interrupted must not hide the complete one of an earlier volume.
   const own = known.every(isOnlyAttempted) ? known : known.filter((one) => !isOnlyAttempted(one));
-  const lastChosen = own.findLastIndex(({ isChosen }) => isChosen);
-  const ends = own.slice(Math.max(0, lastChosen));
+  const lastChosen = own.findLast(({ isChosen }) => isChosen)?.generation ?? -Infinity;
+  const ends = own.filter(({ generation }) => generation >= lastChosen);
   const withData = ends.filter(mayHaveData);
   return withData.length > 0 ? withData : ends.slice(-1);
 }
@@ -145,7 +148,7 @@ function followOwedSource(one: ClaimCase): PvcFate | undefined {
       const isOfSource = ({ receipt }: PvcSnapshot): boolean => receipt?.volume === source.volume;
       if (source.kind === "directory" && mayHaveDirectory(source, facts)) return resume;
       const own = all.filter((each) => isOfSource(each) && !isSnapshotIncomplete(each));
-      return restore(own.sort((a, b) => Date.parse(a.time) - Date.parse(b.time)).at(-1));
+      return restore(own.sort(compareBackups).at(-1));
     }
     case "copy": {
       const hasTarget = facts.workers.some(({ node }) => node === source.node);
@@ -200,10 +203,24 @@ function seemsDeleted({ claim, facts, bound, owed }: ClaimCase): boolean {
   const { cluster, stated, snapshots, recovery } = facts;
   if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(claim)) return false;
   if (cluster.state === "running") return true;
-  const lastTime = (all: readonly PvcSnapshot[] = []): number => Date.parse(all.at(-1)?.time ?? "");
-  const own = lastTime(snapshots.get(claim));
-  if (cluster.state === "from backup" && own <= cluster.made) return true;
-  return own < Math.max(...[...snapshots.values()].map(lastTime)) - DELETED_AFTER_MS;
+  const own = snapshots.get(claim) ?? [];
+  if (
+    cluster.state === "from backup" &&
+    own.every(({ time }) => Date.parse(time) <= cluster.made)
+  ) {
+    return true;
+  }
+  const next = Math.max(...own.map(({ receipt }) => receipt?.serial ?? 0)) + 1;
+  return [...snapshots.values()].some((all) => measureBackupsFrom(next, all) > DELETED_AFTER_MS);
+}
+
+/** For how long the last volume has had backups from this serial on, by its own clock. */
+function measureBackupsFrom(serial: number, all: readonly PvcSnapshot[]): number {
+  const last = all.at(-1);
+  const first = all.find(
+    (one) => isSnapshotAfter(one, serial) && one.receipt?.generation === last?.receipt?.generation,
+  );
+  return first && last ? Date.parse(last.time) - Date.parse(first.time) : 0;
 }
 
 function keepVolume(one: ClaimCase): PvcFate {
@@ -243,8 +260,7 @@ function doubtLoss(one: ClaimCase, end: PvcVolume | undefined): PvcDoubt | undef
   if (facts.unreadVms.length > 0) return "disk not read";
   if (end === undefined) return undefined;
   if (end.boundToOther !== undefined) return "renamed";
-  const hasRival = ({ since }: PvcVolume): boolean =>
-    since > end.since && hasBackupAfter(end, since);
+  const hasRival = (other: PvcVolume): boolean => isWrittenBeside(end, other);
   if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
   const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";
@@ -282,12 +298,13 @@ function listOtherDirectories(one: ClaimCase, fate: PvcFate): OtherPvcData["dire
 function listOtherSnapshots(claimCase: ClaimCase, fate: PvcFate): PvcSnapshot[] {
   const { volumes, ends, facts, owed } = claimCase;
   if (fate.action === "deleted") return [];
-  const since = ends[0]?.since ?? 0;
+  const [end] = ends;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
-  const continuesChoice = fate.action === "restore" && ends[0]?.isChosen === true;
+  const continuesChoice = fate.action === "restore" && end?.isChosen === true;
   const isLeftBehind = (one: PvcVolume): boolean =>
-    one.since < since &&
-    !hasBackupAfter(one, since) &&
+    end !== undefined &&
+    Math.max(one.generation, FIRST_GENERATION) < end.generation &&
+    !isWrittenBeside(one, end) &&
     (continuesChoice || (survives && one.bound === undefined));
   const mayBeLost = (one: PvcVolume): boolean =>
     owed ? one.bound?.data !== "present" : !hasSurvived(one);

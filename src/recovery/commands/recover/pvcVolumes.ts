@@ -2,17 +2,28 @@
  * Puts together the volumes that a PVC has had, from the cluster, the receipts of its backups,
  * the disks and the record of what it is owed. Pure.
  */
-import { isSnapshotAfter, snapshotPvcSince } from "../../../backups/clients/history";
-import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
+import {
+  FIRST_GENERATION,
+  findPresentGeneration,
+  isSnapshotAfter,
+} from "../../../backups/clients/generations";
+import {
+  compareBackups,
+  isSnapshotIncomplete,
+  snapshotGeneration,
+} from "../../../backups/clients/receipts";
 import type { PvcSnapshot } from "../../../backups/clients/receipts";
 import { getOrCreate } from "../../../contract/collections";
+import { isClusterCurrent } from "./pvcFacts";
 import type { PvcFacts, FoundDirectory } from "./pvcFacts";
 import type { SurveyedVolume } from "./cluster/volumes";
 
 export interface PvcVolume {
   /** Undefined for the backups that name no volume, and are older than all others. */
   name: string | undefined;
-  /** When it last became the PVC's volume. */
+  /** Nothing orders two volumes of one generation. Infinity: no other one is known to be later. */
+  generation: number;
+  /** When it last became the PVC's volume. It orders no volumes. */
   since: number;
   /** A restore or the user has chosen it, so it continues the line of the earlier volumes. */
   isChosen: boolean;
@@ -28,41 +39,56 @@ export interface PvcVolume {
   formerClaim?: string | undefined;
 }
 
-/** In the order in which the PVC has got them. */
+/** Of a volume that no receipt names. */
+const BEFORE_ALL = -1;
+
+const pvcSince = ({ receipt, time }: PvcSnapshot): number => Date.parse(receipt?.since ?? time);
+
+/** In the order of their generations. */
 export function listPvcVolumes(claim: string, facts: PvcFacts): PvcVolume[] {
   const volumes = new Map<string | undefined, PvcVolume>();
-  const note = (name: string | undefined, since: number, isChosen: boolean): PvcVolume => {
-    const volume = getOrCreate(volumes, name, () => ({ name, since, isChosen, snapshots: [] }));
+  const note = (name?: string, generation = BEFORE_ALL, since = 0, isChosen = false): PvcVolume => {
+    const first = { name, generation, since, isChosen, snapshots: [] };
+    const volume = getOrCreate(volumes, name, () => first);
+    volume.generation = Math.max(volume.generation, generation);
     volume.since = Math.max(volume.since, since);
     volume.isChosen ||= isChosen;
     return volume;
   };
-  const inOrder = (): PvcVolume[] => [...volumes.values()].sort((a, b) => a.since - b.since);
 
   const snapshots = facts.snapshots.get(claim) ?? [];
   for (const one of snapshots) {
-    const { volume, accepted = false } = one.receipt ?? {};
-    if (volume === undefined) continue;
-    note(volume, snapshotPvcSince(one) || Date.parse(one.time), accepted).snapshots.push(one);
+    const { volume, accepted } = one.receipt ?? {};
+    if (volume) note(volume, snapshotGeneration(one), pvcSince(one), accepted).snapshots.push(one);
   }
-  const source = facts.owed.find((one) => one.claim === claim)?.source;
-  if (source?.kind === "directory") note(source.volume, 0, false);
   const bound = facts.volumes.find((one) => one.claim === claim);
   if (bound !== undefined) {
-    const volume = note(bound.name, bound.since, bound.isChosen);
+    // Until `up` renews their agent, workers would not record a later choice.
+    const isCounted = snapshots.some((one) => snapshotGeneration(one) > 0);
+    const volume = note(bound.name, isCounted ? bound.generation : 0, bound.since, bound.isChosen);
+    if (isClusterCurrent(facts)) volume.generation = findPresentGeneration(bound, snapshots);
+    else if (volume.generation === 0 && volume.snapshots.length === 0) {
+      // Each other volume can be earlier or later, so it neither follows them nor gives way.
+      Object.assign(volume, { generation: Infinity, isChosen: false });
+    }
     volume.bound = bound;
     volume.snapshots.unshift(...snapshots.filter(({ id }) => id === bound.restoredFrom));
   }
 
-  // A backup without a receipt is of the volume of its time, unless two were in use.
-  const named = inOrder();
+  // Only its time hints at the volume of K8up's backup without a receipt. The plan names others.
+  const ofK8up = [...volumes.values()]
+    .filter(({ generation }) => generation <= FIRST_GENERATION || generation === Infinity)
+    .sort((a, b) => a.since - b.since);
   for (const one of snapshots.filter(({ receipt }) => receipt?.volume === undefined)) {
-    const ofTime = named.findLast(({ since }) => since <= Date.parse(one.time));
-    const volume = ofTime && !hasSecondWriter(ofTime, named) ? ofTime : note(undefined, -1, false);
+    const volume = ofK8up.findLast(({ since }) => since <= Date.parse(one.time)) ?? note();
     volume.snapshots.push(one);
-    volume.snapshots.sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
+    volume.snapshots.sort(compareBackups);
   }
-  return inOrder().map((volume) => ({ ...volume, ...locateVolume(volume, claim, facts) }));
+  const source = facts.owed.find((one) => one.claim === claim)?.source;
+  if (source?.kind === "directory") note(source.volume);
+  return [...volumes.values()]
+    .sort((a, b) => a.generation - b.generation)
+    .map((volume) => ({ ...volume, ...locateVolume(volume, claim, facts) }));
 }
 
 /** A volume that `reattach` has moved belongs to the PVC that has got it last. */
@@ -76,7 +102,7 @@ function locateVolume(
     .filter(([other]) => other !== claim)
     .flatMap(([other, all]) => {
       const last = all.findLast(({ receipt }) => receipt?.volume === name);
-      return last ? { claim: other, since: snapshotPvcSince(last) } : [];
+      return last ? { claim: other, since: pvcSince(last) } : [];
     })
     .sort((a, b) => b.since - a.since);
   const bound = volumes.find((one) => one.name === name && one.claim !== claim);
@@ -104,10 +130,12 @@ export const isOnlyAttempted = ({
 
 /** Whether an earlier volume got a backup while the PVC had this one. */
 export const hasSecondWriter = (volume: PvcVolume, all: readonly PvcVolume[]): boolean =>
-  all.some((one) => one.since < volume.since && hasBackupAfter(one, volume.since));
+  all.some((one) => isWrittenBeside(one, volume));
 
-export const hasBackupAfter = ({ snapshots }: PvcVolume, moment: number): boolean =>
-  snapshots.some((one) => isSnapshotAfter(one, moment));
+export const isWrittenBeside = (earlier: PvcVolume, later: PvcVolume): boolean =>
+  earlier !== later &&
+  earlier.generation <= later.generation &&
+  earlier.snapshots.some((one) => isSnapshotAfter(one, later.generation));
 
 export const hasSurvived = ({ bound }: PvcVolume): boolean =>
   bound !== undefined && bound.data !== "gone";

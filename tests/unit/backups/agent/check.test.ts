@@ -183,7 +183,7 @@ test("damage is not pruned, and its share is repeated until it is repaired", asy
 test("the backups of PVCs are not pruned while a second cluster writes them", async () => {
   const { check, snapshots, called } = siteWith();
   snapshots["pvcs"]?.push(
-    ...snapshotsOf({ time: hoursAgo(0.5), volume: volumeName(2), since: hoursAgo(1) }),
+    ...snapshotsOf({ time: hoursAgo(0.5), volume: volumeName(2), generation: "5", serial: "5" }),
   );
   expect((await check()).kinds).toEqual(["writer"]);
   expect([called(/^pvcs (forget|prune)/), monitor.calls]).toEqual([[], []]);
@@ -208,14 +208,20 @@ test("the lock of a backup is no fault, and the next check prunes", async () => 
   expect(called(/ prune/)).toEqual(["pvcs.cluster prune --quiet", "pvcs prune --quiet"]);
 });
 
-test("each backup of a second cluster is reported once", async () => {
-  const { check, snapshots } = siteWith();
-  snapshots["pvcs.cluster"]?.push(ofCluster(2, "twin"));
-  expect([(await check()).kinds, (await check()).kinds]).toEqual([["twin"], []]);
-});
+test.each([2, 500, -500])(
+  "a second cluster's backup of %i hours ago is reported once",
+  async (age) => {
+    const { check, snapshots } = siteWith();
+    await check();
+    snapshots["pvcs.cluster"]?.push(ofCluster(age, "twin"));
+    expect([(await check()).kinds, (await check()).kinds]).toEqual([["twin"], []]);
+  },
+);
 
 test("a restored cluster has a new identity, and its former one is no twin", async () => {
   const { api, check, snapshots } = siteWith();
+  await check();
+  snapshots["pvcs.cluster"]?.push(ofCluster(-0.5));
   const restored = String(Math.floor(Date.now() / 1000) - 60);
   const annotations = { "pulumi-microvm/restored": restored };
   const metadata = { uid: IDENTITY, creationTimestamp: hoursAgo(99), annotations };

@@ -39,7 +39,9 @@ export interface Attempt {
   claim?: string;
   volume: string;
   since?: string;
-  chosen?: string | undefined;
+  generation?: string;
+  /** Only its receipt has it. */
+  serial?: string;
   accepted?: string;
   /** `killed`: it has no receipt. Default: complete. */
   result?: "complete" | "incomplete" | "failed" | "killed";
@@ -56,10 +58,13 @@ export interface Attempt {
   from?: string;
 }
 
+/** A number of the bucket, as if it had counted each minute. */
+export const countAt = (time: string): string => String(Math.round(Date.parse(time) / 60_000));
+
 /** The snapshots of one attempt. Their IDs begin with `data`, `draft` or `receipt`. */
 export function snapshotsOf(attempt: Attempt): StoredSnapshot[] {
   const { time, claim = "shop/data", form = "live", files = 1, ...rest } = attempt;
-  const { result = "complete", fault, cause, ...ofVolume } = rest;
+  const { result = "complete", fault, cause, serial, ...ofVolume } = rest;
   const [hostname = "", name = ""] = claim.split("/");
   const id = `${claim} ${attempt.volume} ${time}`;
   const snapshot = (kind: string, path: string, fields: object): StoredSnapshot => ({
@@ -70,7 +75,7 @@ export function snapshotsOf(attempt: Attempt): StoredSnapshot[] {
     tags: form === "k8up" ? null : toSnapshotTags({ attempt: id, ...ofVolume, ...fields }),
     content: { files, bytes: files },
   });
-  const inPath = toSnapshotTags({ claim: name, ...ofVolume, result }).join("&");
+  const inPath = toSnapshotTags({ claim: name, ...ofVolume, result, serial }).join("&");
   const read = result === "failed" ? undefined : form;
   const parts = [
     form === "moment" && snapshot("draft", `/data/${name}`, { read: "live" }),
@@ -78,6 +83,7 @@ export function snapshotsOf(attempt: Attempt): StoredSnapshot[] {
     result !== "killed" &&
       snapshot("receipt", form === "k8up" ? `/receipt?${inPath}` : receiptPath(name), {
         read,
+        serial,
         result,
         fault,
         cause,

@@ -1,4 +1,5 @@
 /** Which backup a restore takes. */
+import { findNextGeneration, findNextSerial } from "../../../../src/backups/clients/generations";
 import {
   choosePvcSnapshot,
   dividePvcHistory,
@@ -6,7 +7,11 @@ import {
 } from "../../../../src/backups/clients/history";
 import type { PvcSnapshot } from "../../../../src/backups/clients/receipts";
 import { listPersistentVolumes } from "../../../../src/clients/kube/volumes";
-import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../src/backups/contract/pvcBackups";
+import {
+  PVC_DATA_SINCE,
+  RESTORED_SNAPSHOT,
+  VOLUME_GENERATION,
+} from "../../../../src/backups/contract/pvcBackups";
 import { listClaimSnapshots } from "../../../claimSnapshots";
 import { VOLUMES, clusterWith } from "../../clients/apps/objects";
 
@@ -18,16 +23,27 @@ const bare = (number: number): PvcSnapshot => ({
   storedAs: { namespace: "shop", name: "data" },
 });
 const NOW = "5f0c1a2b-3c4d-4e5f-8a6b-7c8d9e0f1a2b";
-const on = (number: number, volume = NOW, more = {}): PvcSnapshot => ({
+/** A backup of an earlier release. */
+const old = (number: number, volume = NOW, more = {}): PvcSnapshot => ({
   ...bare(number),
   receipt: { claim: "data", result: "complete", volume: `pvc-${volume}`, since: day(2), ...more },
 });
+/** The PVC has had a, then b, and then the present volume. */
+const on = (number: number, volume = NOW, more = {}): PvcSnapshot => {
+  const generation = { a: 10, b: 20 }[volume] ?? 30;
+  return old(number, volume, { generation, serial: Math.max(generation, 10 * number), ...more });
+};
+const madeOn = (number: number, one: PvcSnapshot): PvcSnapshot => ({ ...one, time: day(number) });
 const made = (number: number, annotations = {}): object => ({
   name: `pvc-${NOW}`,
   creationTimestamp: day(number),
   annotations,
 });
-const RESTORED = made(4, { [RESTORED_SNAPSHOT]: "day 2", [PVC_DATA_SINCE]: day(6) });
+const RESTORED = made(4, {
+  [RESTORED_SNAPSHOT]: "day 2",
+  [PVC_DATA_SINCE]: day(6),
+  [VOLUME_GENERATION]: "60",
+});
 
 test.each<[string, PvcSnapshot[], object | undefined, boolean, string]>([
   ["a lost volume", [on(3), on(2)], made(1), true, "day 3"],
@@ -71,16 +87,55 @@ test.each<[string, PvcSnapshot[], object | undefined, boolean, string]>([
   ["two lost volumes", [on(1, "a"), on(3)], made(2), true, "both have backups"],
   ["an empty cluster in between", [on(1, "a"), on(2, "b")], made(4), false, "without a restore"],
   ["a restore in between", [on(1, "a"), on(2, "b", { accepted: true })], made(4), false, "day 2"],
+  [
+    "a restore onto a worker whose clock is behind",
+    [madeOn(9, on(1, "a")), on(2, "b", { accepted: true })],
+    made(4),
+    false,
+    "day 2",
+  ],
+  [
+    "a move to such a worker",
+    [madeOn(9, on(3)), on(7, NOW, { generation: 60 })],
+    RESTORED,
+    true,
+    "day 7",
+  ],
+  [
+    "a second writer whose clock is behind",
+    [on(2, "b", { accepted: true }), madeOn(1, on(5, "a"))],
+    made(6),
+    false,
+    "two clusters",
+  ],
+  ["one volume of an earlier release", [old(1, "a"), old(2, "a"), on(4)], made(3), false, "day 2"],
+  [
+    "two volumes of an earlier release",
+    [old(1, "a"), old(2, "b", { accepted: true })],
+    made(4),
+    false,
+    "has not recorded the order",
+  ],
   ["no receipts", [bare(2), bare(3)], made(1), true, "no record"],
   ["one snapshot without a receipt", [bare(2)], made(1), true, "day 2"],
-  ["receipts since an upgrade", [bare(3), on(4, "a")], made(5), false, "day 4"],
-  ["a loss before that upgrade", [bare(1), on(4, "a")], made(5), false, "without a restore"],
+  ["receipts since an upgrade", [bare(3), old(4, "a")], made(5), false, "day 4"],
+  ["a loss before that upgrade", [bare(1), old(4, "a")], made(5), false, "without a restore"],
   ["no files", [{ ...on(1, "a"), content: { files: 0, bytes: 0 } }], made(2), false, "no files"],
 ])("%s", async (_, snapshots, metadata, isGone, expected) => {
   const { objects } = clusterWith({ [VOLUMES]: metadata ? [{ metadata, spec: {} }] : [] });
   const [volume] = await listPersistentVolumes(objects);
   const choice = choosePvcSnapshot(dividePvcHistory(snapshots, volume), isGone);
   expect("doubt" in choice ? choice.doubt : choice.snapshot.id).toContain(expected);
+});
+
+test("the next number is above each serial and generation", () => {
+  const listed = (...tags: string[]) => [{ ...bare(1), hostname: "shop", paths: [], tags }];
+  expect(findNextGeneration(listed("serial=none"), [0])).toBe(2);
+  expect(findNextGeneration(listed("serial=10", "generation=9"), [3])).toBe(11);
+  expect(findNextGeneration(listed("generation=9"), [3])).toBe(10);
+  expect(findNextGeneration(listed("serial=10"), [30])).toBe(31);
+  // A backup is later than the choices of a cluster that its worker does not know.
+  expect(findNextSerial(listed("serial=10"), [])).toBeGreaterThan(500);
 });
 
 test("after two losses, the backup at risk is the one before the first", () => {

@@ -10,6 +10,7 @@ import {
   PVC_ACCEPTED,
   PVC_DATA_SINCE,
   RESTORING_PVC,
+  VOLUME_GENERATION,
 } from "../../../../src/backups/contract/pvcBackups";
 import { withoutCommandMarks } from "../../../../src/contract/commands";
 import {
@@ -22,6 +23,7 @@ import {
   CLAIMS,
   SETTINGS,
   boundClaim,
+  countAt,
   hoursAgo,
   parseClaimsAndVolumes,
   snapshotsOf,
@@ -37,7 +39,7 @@ const OLD = { volume: volumeName(2), since: ago(900) };
 const LATER = { volume: volumeName(3), since: ago(10) };
 
 /** `age`: in hours. By default, a backup is complete, and of the present volume. */
-type Backup = Partial<Attempt> & { age: number };
+type Backup = Partial<Attempt> & { age: number; ahead?: number };
 
 interface Case {
   age?: number;
@@ -68,9 +70,11 @@ async function judge(given: Case, form: Attempt["form"] = "moment") {
       })),
     ],
   });
-  const snapshots = backups.flatMap(({ age: hours, ...more }) =>
-    snapshotsOf({ time: ago(hours), volume: PRESENT, since: ago(age), form, ...more }),
-  );
+  const snapshots = backups.flatMap(({ age: hours, ahead = 0, since = ago(age), ...more }) => {
+    const counted = { generation: countAt(since), serial: countAt(ago(hours)) };
+    const time = ago(hours - ahead);
+    return snapshotsOf({ time, volume: PRESENT, since, form, ...counted, ...more });
+  });
   snapshots.forEach((one, index) => (one.id = String(index).padStart(64, "f")));
   const settings = { ...SETTINGS, ...given.settings };
   const { faults = [], claims } = judgePvcBackups({ ...objects, settings, snapshots }, NOW);
@@ -89,6 +93,7 @@ async function parseCommandsIn(text: string): Promise<void> {
 const accepted = (hours: number, again = hours) => ({
   [PVC_DATA_SINCE]: ago(hours),
   [PVC_ACCEPTED]: ago(again),
+  [VOLUME_GENERATION]: countAt(ago(again)),
 });
 const wish = (value: string): Case => ({ annotations: { "k8up.io/backup": value } });
 const REPLACED: Case = { age: 5, backups: [{ age: 6, ...OLD }, { age: 1 }] };
@@ -165,7 +170,7 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
     ["one more backup of that", [{ age: 2, ...LATER }], { annotations: accepted(3) }, 2],
     [
       "an earlier volume that its cluster has accepted since",
-      [{ age: 7 }, { age: 5, ...OLD, chosen: ago(6) }],
+      [{ age: 7 }, { age: 5, ...OLD, generation: countAt(ago(6)) }],
       { age: 30 },
       5,
     ],
@@ -173,15 +178,28 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
       "a choice that only the receipts remember",
       [
         { age: 5, ...LATER },
-        { age: 2, chosen: ago(3) },
+        { age: 2, accepted: "true", generation: countAt(ago(3)) },
       ],
       {},
       undefined,
     ],
+    ["a later volume whose clock is ahead", [{ age: 6 }, { ...LATER, age: 5, ahead: 55 }], {}, -50],
     [
-      "a volume of the future",
-      [{ age: 6 }, { ...LATER, age: -50, since: ago(-40) }],
+      "a later volume whose clock is behind",
+      [{ age: 6 }, { ...LATER, age: 5, ahead: -2000 }],
       {},
+      2005,
+    ],
+    [
+      "a replaced volume whose clock was ahead",
+      [{ ...OLD, age: 6, ahead: 5 }, { age: 2 }],
+      { age: 4, annotations: accepted(4) },
+      undefined,
+    ],
+    [
+      "an attempt that a restore has cut off",
+      [{ ...OLD, age: 3, result: "killed", form: "live" }, { age: 2 }],
+      { age: 4, annotations: accepted(4) },
       undefined,
     ],
   ])("the other line of a PVC with %s", async (_, backups, more, age) => {

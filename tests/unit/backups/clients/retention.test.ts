@@ -10,10 +10,21 @@ import {
   chooseClusterSnapshotsToForget,
 } from "../../../../src/backups/clients/retention";
 import { retentionSchema } from "../../../../src/backups/contract/backups";
-import { PVC_ACCEPTED, PVC_DATA_SINCE } from "../../../../src/backups/contract/pvcBackups";
+import {
+  PVC_ACCEPTED,
+  PVC_DATA_SINCE,
+  VOLUME_GENERATION,
+} from "../../../../src/backups/contract/pvcBackups";
 import { listClaimSnapshots } from "../../../claimSnapshots";
 import { SOAK } from "../../../selection";
-import { SETTINGS, boundClaim, parseClaimsAndVolumes, snapshotsOf, volumeName } from "./bucket";
+import {
+  SETTINGS,
+  boundClaim,
+  countAt,
+  parseClaimsAndVolumes,
+  snapshotsOf,
+  volumeName,
+} from "./bucket";
 import type { Attempt } from "./bucket";
 
 /** A Monday. */
@@ -145,13 +156,17 @@ function play({ events, judging }: History) {
     volumes.set(volume, state);
     for (const { form, result, files } of attempts) {
       day += pauseDays;
-      const ofVolume = { ...state, volume: volumeName(volume), accepted: `${"chosen" in state}` };
+      const { since, chosen } = state;
+      const counted = { generation: countAt(chosen ?? since), serial: countAt(timeOf(day)) };
+      const ofVolume = { ...counted, since, volume: volumeName(volume), accepted: `${!!chosen}` };
       const knownForm = result === "killed" && form === "k8up" ? "live" : form;
       snapshots.push(...on(day, { ...ofVolume, form: knownForm, result, files }));
     }
   }
   const { since, chosen } = volumes.get(judging) ?? { since: timeOf(day + 0.01) };
-  const annotations = chosen ? { [PVC_ACCEPTED]: chosen, [PVC_DATA_SINCE]: chosen } : {};
+  const annotations = chosen
+    ? { [PVC_ACCEPTED]: chosen, [PVC_DATA_SINCE]: chosen, [VOLUME_GENERATION]: countAt(chosen) }
+    : {};
   return { snapshots, day: day + 0.02, lists: boundClaim(volumeName(judging), since, annotations) };
 }
 

@@ -11,7 +11,14 @@ import {
 import { retentionSchema } from "../../../../src/backups/contract/backups";
 import { MOVED_FROM } from "../../../../src/backups/contract/pvcBackups";
 import { VOLUMES } from "../../clients/apps/objects";
-import { SETTINGS, boundClaim, parseClaimsAndVolumes, snapshotsOf, volumeName } from "./bucket";
+import {
+  SETTINGS,
+  boundClaim,
+  countAt,
+  parseClaimsAndVolumes,
+  snapshotsOf,
+  volumeName,
+} from "./bucket";
 import type { Attempt } from "./bucket";
 
 const at = (day: number, clock = "02:00"): string => `2027-01-0${day}T${clock}:00.000Z`;
@@ -170,6 +177,16 @@ describe("after a rename", () => {
     expect(listRuns([...bare("shop/db", at(1), { volume }), ...last], "third")).toHaveLength(2);
   });
 
+  test("a successor under the former name stays there, also if its clock is behind", () => {
+    const [volume, from] = [volumeName(1), "shop/db"];
+    const all = [
+      ...bare(from, at(2), { volume, generation: "2" }),
+      ...bare(from, at(1), { volume: volumeName(2), generation: "5" }),
+      ...bare("store/db", at(3), { volume, generation: "2", from }),
+    ];
+    expect(listRuns(all, "store").map(({ time }) => time)).toEqual([at(2), at(3)]);
+  });
+
   test("the backups under the former name expire", () => {
     const staying = [...renamed(3), ...renamed(4)];
     expect(prune([...both(1), ...both(2), ...staying], { last: 2 })).toEqual(staying);
@@ -191,7 +208,12 @@ describe("after a rename", () => {
 
 test("a time does not choose between the runs of two clusters", () => {
   const ofCluster = (volume: string, since: string, day: number) =>
-    inRun("shop/db", day, "02:01", { volume, since, runPvcs: "1" });
+    inRun("shop/db", day, "02:01", {
+      volume,
+      generation: countAt(since),
+      serial: countAt(at(day)),
+      runPvcs: "1",
+    });
   const runs = listRuns([
     ...ofCluster("real", at(1, "00:00"), 1),
     ...ofCluster("rehearsal", at(2, "00:00"), 2),

@@ -2,7 +2,8 @@
 import { vmHostName } from "../../../../base/clusterConfig";
 import { localVolumeNode, observeLocalData } from "../../../../pvcs/clients/localData";
 import type { VolumeData } from "../../../../pvcs/clients/localData";
-import { volumeChosenAt } from "../../../../backups/clients/history";
+import { readNotedGeneration } from "../../../../backups/clients/generations";
+import { volumeDataSince } from "../../../../backups/clients/history";
 import { isProvisionedName, pvcTitle } from "../../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../../clients/kube/volumes";
 import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../backups/contract/pvcBackups";
@@ -21,8 +22,10 @@ export interface SurveyedVolume {
   data: VolumeData["data"];
   /** Why only the user can replace the lost data. */
   doubt?: "Ceph lost" | "Ceph down" | "worker left" | undefined;
-  /** When it became the claim's volume, or was last accepted, in milliseconds since the epoch. */
+  /** When it became the claim's volume, in milliseconds since the epoch. */
   since: number;
+  /** 0 if no command has noted one. */
+  generation: number;
   /** A restore or the user has chosen its data. */
   isChosen: boolean;
   /** The ID of the snapshot that has filled it. */
@@ -79,7 +82,8 @@ export async function surveyVolumes(
       name: metadata.name,
       uid: metadata.uid,
       node,
-      since: volumeChosenAt(volume),
+      since: volumeDataSince(volume),
+      generation: readNotedGeneration(volume),
       isChosen: PVC_DATA_SINCE in metadata.annotations,
       restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
       claim: pvcTitle(spec.claimRef),

@@ -317,6 +317,13 @@ describe("the cluster's backup", () => {
     expect(own).toEqual([onHost(16), made("uid", 12)]);
   });
 
+  test("is the owner's choice if a host has one that may be of the replaced cluster", () => {
+    const onOwn = (number: number) => ({ ...onHost(number), host: "hv2" });
+    const inBucket = [made("uid", 3), restored(11)];
+    expect(choose(REPLACED, ...inBucket, onOwn(11), onOwn(16)).own[0]).toEqual(onOwn(16));
+    expect(() => choose(REPLACED, ...inBucket, onOwn(3), onOwn(16))).toThrow(offering(11, 16));
+  });
+
   test("is only offered if only the host of an abandoned controller has it", () => {
     const { own, remarks } = choose(REPLACED, onHost(16), onHost(11), restored(11));
     expect(own).toEqual([onHost(11), restored(11)]);

@@ -1,7 +1,8 @@
 /**
  * Random histories of a site against the decisions of `recover`. The rules are in
- * model/siteRules.ts, model/claimRule.ts and model/appRules.ts. MODEL_HISTORIES sets their number.
+ * the files of model/ whose names say so. MODEL_HISTORIES sets their number.
  */
+import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
 import type { JudgedVm } from "../../../../../src/recovery/observation/namesakes/verdict";
 import type { PlannedPvc } from "../../../../../src/recovery/commands/recover/pvcFacts";
 import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
@@ -10,6 +11,7 @@ import { listPlannedData } from "../../../../../src/recovery/commands/recover/pl
 import { SOAK } from "../../../../selection";
 import { DROPS_SOURCE, MIXES_RUNS, RUNS_EMPTY } from "./model/appRules";
 import { LEAVES_BACKUP, LEAVES_DIRECTORY, TAKES_REHEARSAL } from "./model/pvcRule";
+import { TRUSTS_CLOCKS } from "./model/clockRule";
 import { History } from "./model/history";
 import { newCounts } from "./model/recovery";
 import type { Decisions, Report } from "./model/recovery";
@@ -45,10 +47,10 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
 }, 36_000_000);
 
 // Rare ones: backups of abandoned controllers, marks of earlier releases, a second loss during a
-// recovery, and a rehearsal beside an empty volume.
+// recovery, a rehearsal beside an empty volume, and choices of a cluster without backups.
 test.each([
-  3029, 9410, 24812, 27538, 43415, 43940, 5000074, 5000211, 7032633, 7047805, 9000657, 506885005451,
-  506885016044,
+  3029, 4605, 9410, 24812, 27538, 43415, 43940, 5000074, 5000211, 7032633, 7047805, 9000657,
+  506885005451, 506885016044,
 ])("history %i has no fault", (seed) => {
   expect(play(seed, REAL).faults).toEqual([]);
 });
@@ -56,7 +58,9 @@ test.each([
 /** Each mutation still names the data that it leaves, so only the strict rule can find it. */
 const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
   planPvcsForRecovery(facts).map((one) => {
-    const all = facts.snapshots.get(one.claim) ?? [];
+    const all = (facts.snapshots.get(one.claim) ?? []).toSorted((a, b) =>
+      a.time.localeCompare(b.time),
+    );
     const newest = all.findLast(({ receipt }) => receipt?.result === "complete");
     if (one.action !== "restore" || !newest || newest.time <= one.snapshot.time) return one;
     return { ...one, snapshot: newest, other: { ...one.other, snapshots: [...all] } };
@@ -72,6 +76,15 @@ const comparesTimes: Decisions["survey"] = (reading, choices) => {
     ...survey,
     judged: all.map((vm) => (isOlder(vm) ? { ...vm, verdict: "abandoned" } : vm)),
   };
+};
+
+const ordersByTime: Decisions["planClaims"] = (facts) => {
+  const byTime = (one: PvcSnapshot): PvcSnapshot => ({
+    ...one,
+    receipt: one.receipt && { ...one.receipt, generation: Date.parse(one.receipt.since ?? "") },
+  });
+  const snapshots = [...facts.snapshots].map(([pvc, all]) => [pvc, all.map(byTime)] as const);
+  return planPvcsForRecovery({ ...facts, snapshots: new Map(snapshots) });
 };
 
 const neverAdopts: Decisions["planClaims"] = (facts) =>
@@ -97,6 +110,7 @@ test.each<[string, Partial<Decisions>, string]>([
   ["compares the times of files", { survey: comparesTimes }, SETS_SURVIVOR_ASIDE],
   ["restores the newest snapshot of any line", { planClaims: takesNewestSnapshot }, LEAVES_BACKUP],
   ["takes the newer backups of a rehearsal", { planClaims: takesNewestSnapshot }, TAKES_REHEARSAL],
+  ["orders volumes by their times", { planClaims: ordersByTime }, TRUSTS_CLOCKS],
   ["never adopts a surviving directory", { planClaims: neverAdopts }, LEAVES_DIRECTORY],
   ["restores the newest snapshot of each claim", { planClaims: takesNewestSnapshot }, MIXES_RUNS],
   ["lets an undecided claim start", { planData: holdsOnlyDecided }, RUNS_EMPTY],

@@ -13,7 +13,15 @@ const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
 const backup = (day: number, of: number, accepted = false): PvcSnapshot => ({
   id: `day-${day}`,
   time: timeOf(day),
-  receipt: { claim: "data", result: "complete", volume: `pvc-${of}`, since: timeOf(of), accepted },
+  receipt: {
+    claim: "data",
+    result: "complete",
+    volume: `pvc-${of}`,
+    since: timeOf(of),
+    generation: of,
+    serial: day,
+    accepted,
+  },
 });
 const bound = (claim: string, data: "present" | "gone", day = 1) => ({
   name: `pvc-${day}`,
@@ -21,6 +29,7 @@ const bound = (claim: string, data: "present" | "gone", day = 1) => ({
   data,
   node: "kw1",
   since: dayOf(day),
+  generation: day > 1 ? day : 0,
   isChosen: day > 1,
 });
 const directory = (volume: string, pod?: string) => ({

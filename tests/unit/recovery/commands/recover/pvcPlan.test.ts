@@ -1,4 +1,5 @@
 /** What `recover` plans for a claim. model.test.ts tries whole histories. */
+import { DAY_MS } from "../../../../../src/base/wait";
 import type { PvcFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
 import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
 import {
@@ -19,12 +20,36 @@ const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
 const backup = (day: number, of: number, more: Partial<BackupReceipt> = {}): PvcSnapshot => ({
   id: `day-${day}`,
   time: timeOf(day),
-  receipt: { claim: "db", result: "complete", volume: `pvc-${of}`, since: timeOf(of), ...more },
+  receipt: {
+    claim: "db",
+    result: "complete",
+    volume: `pvc-${of}`,
+    since: timeOf(of),
+    generation: of,
+    serial: day,
+    ...more,
+  },
 });
+const UNCOUNTED = { generation: undefined, serial: undefined };
+/** By a worker whose clock is so many days ahead. */
+const skewed = (days: number, one: PvcSnapshot): PvcSnapshot => {
+  const shift = (time = "") => new Date(Date.parse(time) + days * DAY_MS).toISOString();
+  const receipt = one.receipt && { ...one.receipt, since: shift(one.receipt.since) };
+  return { ...one, time: shift(one.time), receipt };
+};
 const backups = (...all: PvcSnapshot[]) => ({ snapshots: new Map([[claim, all]]) });
 const volume = (data: "present" | "gone" | "unknown", day = 1, more = {}) => ({
   volumes: [
-    { name: `pvc-${day}`, claim, data, node: "kw1", since: dayOf(day), isChosen: false, ...more },
+    {
+      name: `pvc-${day}`,
+      claim,
+      data,
+      node: "kw1",
+      since: dayOf(day),
+      generation: "isChosen" in more ? day : 0,
+      isChosen: false,
+      ...more,
+    },
   ],
 });
 const onDisk = (day: number, more = {}) => ({
@@ -125,6 +150,36 @@ test.each<[string, Partial<PvcFacts>, object]>([
   ],
   ["was restored since the cluster's backup", RESTORED, { snapshot: { id: "day-5" } }],
   [
+    "was restored onto a worker whose clock is behind",
+    backups(backup(2, 1), skewed(-30, backup(5, 4, { accepted: true }))),
+    { snapshot: { id: "day-5" }, other: { snapshots: [] } },
+  ],
+  [
+    "was restored from a worker whose clock was ahead",
+    backups(skewed(30, backup(2, 1)), backup(5, 4, { accepted: true })),
+    { snapshot: { id: "day-5" }, other: { snapshots: [] } },
+  ],
+  [
+    "has a second writer whose clock is behind",
+    backups(backup(2, 1), skewed(-30, backup(6, 1)), backup(5, 4, { accepted: true })),
+    { doubt: "two lines" },
+  ],
+  [
+    "an earlier release has restored, and has not recorded when",
+    backups(backup(2, 1, UNCOUNTED), backup(5, 4, { ...UNCOUNTED, accepted: true })),
+    { doubt: "two lines" },
+  ],
+  [
+    "an earlier release has restored, and this one has backed up",
+    backups(backup(2, 1, UNCOUNTED), backup(5, 4, { generation: 1, accepted: true })),
+    { snapshot: { id: "day-5" }, other: { snapshots: [{ id: "day-2" }] } },
+  ],
+  [
+    "has only backups of an earlier release",
+    backups(backup(2, 1, UNCOUNTED), backup(3, 1, UNCOUNTED)),
+    { snapshot: { id: "day-3" } },
+  ],
+  [
     "has that restored volume on a disk",
     { ...RESTORED, ...volume("present"), ...onDisk(4) },
     { action: "adopt", volume: "pvc-4" },
@@ -137,7 +192,7 @@ test.each<[string, Partial<PvcFacts>, object]>([
   ],
   [
     "the owner has accepted since the other cluster's last backup",
-    { ...SPLIT, ...volume("gone", 4, { ...CHOSEN, since: dayOf(7) }) },
+    { ...SPLIT, ...volume("gone", 4, { ...CHOSEN, generation: 7 }) },
     { snapshot: { id: "day-5" } },
   ],
   [
@@ -172,7 +227,7 @@ test.each<[string, Partial<PvcFacts>, object]>([
   ],
   [
     "has a last backup that any cluster can have made",
-    backups(backup(2, 1), withoutReceipt(3, 5)),
+    backups(backup(2, 1, UNCOUNTED), withoutReceipt(3, 5)),
     { snapshot: { id: "day-3" }, other: { snapshots: [{ id: "day-2" }] } },
   ],
   [
@@ -281,6 +336,21 @@ test.each<[string, Partial<PvcFacts>, object]>([
   ],
 ])("a claim that %s", (_, facts, expected) => {
   expect(planPvcsForRecovery(factsWith(facts))).toMatchObject([expected]);
+});
+
+test.each([
+  ["a worker whose clock is ahead", [skewed(30, backup(3, 3))], "restore"],
+  ["nine days of later backups", [backup(3, 3), backup(12, 3)], "deleted"],
+])("a PVC that only its backups tell of, beside %s", (_, ofOther, action) => {
+  const snapshots = new Map([
+    [claim, [backup(2, 1)]],
+    [
+      "wiki/pages",
+      ofOther.map((one) => ({ ...one, storedAs: { namespace: "wiki", name: "pages" } })),
+    ],
+  ]);
+  const facts = factsWith({ cluster: { state: "new" }, volumes: [], stated: [], snapshots });
+  expect(planPvcsForRecovery(facts)[0]).toMatchObject({ claim, action });
 });
 
 function textOf(changes: Partial<PvcFacts>) {

@@ -45,6 +45,7 @@ const volume = (name: string, data: "gone" | "present", node?: string) => ({
   data,
   node,
   since: Date.parse(timeOf(1)),
+  generation: 0,
   isChosen: false,
 });
 

@@ -194,6 +194,21 @@ function findShownCopy(claim: string, facts: PvcFacts): string | undefined {
   return last?.id ?? (isBound ? bound.restoredFrom : undefined);
 }
 
+/** The times of two machines are no fact, so only the generations can show the order. */
+function isLastByGeneration(volume: string, claim: string, facts: PvcFacts): boolean {
+  const seen = (facts.snapshots.get(claim) ?? []).flatMap(({ receipt }) =>
+    receipt ? { name: receipt.volume, generation: receipt.generation ?? 0 } : [],
+  );
+  if (!seen.some(({ generation }) => generation > 0)) return false;
+  const bound = facts.volumes.find((one) => one.claim === claim);
+  if (bound && (bound.generation > 0 || !seen.some(({ name }) => name === bound.name))) {
+    if (bound.generation === 0) return false;
+    seen.push(bound);
+  }
+  const highest = Math.max(...seen.map(({ generation }) => generation));
+  return seen.every(({ name, generation }) => name === volume || generation < highest);
+}
+
 function findShownVolume(claim: string, facts: PvcFacts): string | undefined {
   const { cluster, recovery, stated } = facts;
   const bound = facts.volumes.find((one) => one.claim === claim);
@@ -226,6 +241,7 @@ function findShownVolume(claim: string, facts: PvcFacts): string | undefined {
   // A volume that nobody has chosen began empty. It is a second line beside that data, or beside
   // what an open recovery is to give the claim.
   if (!last.isChosen) return undefined;
+  if (!isCurrent && !isLastByGeneration(last.volume, claim, facts)) return undefined;
   if (last.volume === bound?.name && (isCurrent || bound.data !== "gone")) return last.volume;
   if (facts.directories.some(({ volume }) => volume === last.volume)) return last.volume;
   // The last volume is lost, and no running cluster vouches for it. It may be that of a rehearsal,

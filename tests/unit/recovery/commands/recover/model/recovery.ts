@@ -42,6 +42,7 @@ import { describeJudgedVms } from "../../../../../../src/recovery/commands/recov
 import type { OwnerChoices } from "../../../../../../src/recovery/commands/recover/vmText";
 import { CliError } from "../../../../../../src/commands/terminal/errors";
 import { judgeHalves, judgeOwedSources, judgeStarts } from "./appRules";
+import { judgeClocks } from "./clockRule";
 import { judgeClaim } from "./pvcRule";
 import type { Dice } from "./dice";
 import {
@@ -379,6 +380,7 @@ export class Recovery {
     const judged = { world, facts, claims, due };
     if (!isEarlier) report.faults.push(...judgeStarts(judged, empty));
     report.faults.push(...judgeOwedSources(judged, report), ...judgeHalves(judged, report));
+    report.faults.push(...judgeClocks(judged, this.decisions));
     const named = [...world.git.keys()].map((claim) => ({
       claim,
       id: judgeClaim(claim, judged, report),

@@ -37,7 +37,8 @@ export function rehearseRecovery(world: World): Machines | undefined {
     const since = world.tick();
     const name = `${REHEARSED}${since}`;
     host.vms[NODES[0]]?.disk.set(name, from.writes);
-    cluster.bound.set(claim, { claim, name, node: NODES[0], since, isChosen: true });
+    const generation = world.noteChoice(cluster);
+    cluster.bound.set(claim, { claim, name, node: NODES[0], since, isChosen: true, generation });
   }
   return host.vms;
 }

@@ -1,10 +1,15 @@
 /** The repository of the claims: what restic lists, and the truth about each snapshot of data. */
 import {
+  findNextGeneration,
+  findNextSerial,
+  findPresentGeneration,
+} from "../../../../../../src/backups/clients/generations";
+import {
   pvcPathInSnapshot,
   receiptPath,
   toSnapshotTags,
 } from "../../../../../../src/backups/clients/receipts";
-import type { StoredSnapshot } from "../../../../../../src/backups/clients/receipts";
+import type { BackupReceipt, StoredSnapshot } from "../../../../../../src/backups/clients/receipts";
 
 /** `killed`: after the data, and before the receipt. */
 export const ENDINGS = ["complete", "incomplete", "killed"] as const;
@@ -16,6 +21,8 @@ export interface Attempt {
   name: string;
   since: number;
   isChosen: boolean;
+  /** What a command has noted on the volume, or 0. */
+  generation: number;
   time: number;
   writes: number[];
   node: string;
@@ -47,14 +54,30 @@ export class Repository {
   /** By claim, the oldest first. Without the drafts. */
   readonly snapshots = new Map<string, Snapshot[]>();
 
+  /** By claim. With `highest`, it spares reading all tags for each backup. */
+  private readonly receipts = new Map<string, { receipt: BackupReceipt }[]>();
+  private highest = 0;
+
+  /** `noted`: the generations of the cluster's volumes. */
+  findSerial(noted: number[]) {
+    return findNextSerial([], [this.highest, ...noted]);
+  }
+
+  findGeneration(noted: number) {
+    return findNextGeneration([], [this.highest, noted]);
+  }
+
   /** `reads`: 2 if the files have changed during the first one. */
-  addAttempt(attempt: Attempt, ending: Ending | "failed", reads: number) {
+  addAttempt(attempt: Attempt, ending: Ending | "failed", reads: number, serial: number) {
     const { run, node, time } = attempt;
     const id = String(run.time);
     const ofRun = run.isRecorded
       ? { attempt: id + node, run: id, runTime: iso(run.time), runPvcs: String(run.count), node }
       : { attempt: String(time) };
-    const fields = { ...ofRun, ...describeVolume(attempt) };
+    const present = findPresentGeneration(attempt, this.receipts.get(attempt.claim) ?? []);
+    const generation = present === Infinity ? serial : present;
+    this.count(attempt, generation, ending === "killed" ? generation : serial);
+    const fields = { ...ofRun, ...describeVolume(attempt), generation: String(generation) };
     const path = pvcPathInSnapshot(nameOf(attempt));
     if (ending !== "failed") {
       const live = this.list(attempt, path, { ...fields, read: "live" });
@@ -64,15 +87,28 @@ export class Repository {
     if (ending === "killed") return;
     const read = reads > 1 ? "moment" : "live";
     const fault = ending === "complete" ? undefined : "error";
-    this.list(attempt, receiptPath(nameOf(attempt)), { ...fields, read, result: ending, fault });
+    this.list(attempt, receiptPath(nameOf(attempt)), {
+      ...fields,
+      read,
+      result: ending,
+      fault,
+      serial: String(serial),
+    });
   }
 
   /** `result`: undefined if it gets no receipt. */
   addK8upBackup(attempt: Attempt, result: Ending | undefined) {
     this.note(attempt, this.list(attempt, pvcPathInSnapshot(nameOf(attempt))), result);
     if (result === undefined) return;
+    this.count(attempt, 0, 0);
     const fields = { claim: nameOf(attempt), ...describeVolume(attempt), result };
     this.list(attempt, `/receipt?${new URLSearchParams(fields).toString()}`);
+  }
+
+  private count({ claim, name: volume }: Attempt, generation: number, serial: number) {
+    const receipt = { claim, result: "complete", volume, generation } as const;
+    this.receipts.set(claim, [...(this.receipts.get(claim) ?? []), { receipt }]);
+    this.highest = Math.max(this.highest, generation, serial);
   }
 
   private list(attempt: Attempt, path: string, fields = {}) {

@@ -28,6 +28,7 @@ export interface Binding {
   node: Node;
   since: number;
   isChosen: boolean;
+  generation: number;
   restoredFrom?: string | undefined;
 }
 
@@ -50,6 +51,8 @@ export interface Cluster {
   /** What backs up its claims. Only an early wrapper of K8up backs up a replaced volume. */
   backups: "agent" | "K8up" | "early K8up";
   bound: Map<string, Binding>;
+  /** The highest generation that a command has noted on one of its volumes. */
+  highestNoted: number;
   /** Volume -> its former claim. */
   released: Map<string, string>;
   waits: Map<string, Wait>;
@@ -253,6 +256,7 @@ export class World {
       marks: "",
       backups: this.hasEarlierRelease ? "early K8up" : "agent",
       bound: new Map(),
+      highestNoted: 0,
       released: new Map(),
       waits: new Map(),
       ...(backup && copyOf(backup.cluster)),
@@ -369,7 +373,22 @@ export class World {
     released.delete(name);
     this.cluster.waits.delete(claim);
     const node = NODES.find((one) => this.vms[one].disk.has(name)) ?? "kw1";
-    bound.set(claim, { claim, name, node, since: this.tick(), isChosen: true, ...more });
+    const generation = more.isChosen === false ? 0 : this.noteChoice(this.cluster);
+    bound.set(claim, {
+      claim,
+      name,
+      node,
+      since: this.tick(),
+      isChosen: true,
+      generation,
+      ...more,
+    });
+  }
+
+  /** As `noteChosenVolumes`. */
+  noteChoice(cluster: Cluster) {
+    if (cluster.backups !== "agent") return 0;
+    return (cluster.highestNoted = this.repository.findGeneration(cluster.highestNoted));
   }
 
   /** `claims restore` or `reattach`. */
@@ -407,17 +426,25 @@ export class World {
     const all = CLAIMS.filter((claim) => claim !== WITHOUT_BACKUPS && cluster?.bound.has(claim));
     const isRecorded = !this.hasEarlierRelease;
     const time = this.tick();
+    const noted = [...(cluster?.bound.values() ?? [])].map(({ generation }) => generation);
+    const serial = this.repository.findSerial(noted);
     for (const claim of all) {
       const count = all.filter((one) => namespaceOf(one) === namespaceOf(claim)).length;
       // An earlier release has backed up single claims.
       const isWanted = isRecorded && namespaceOf(claim) === namespaceOf(odd?.claim ?? "");
       if (odd !== undefined && claim !== odd.claim && !isWanted) continue;
       const ending = claim === odd?.claim ? odd.ending : "complete";
-      this.backUpClaim(claim, ending, machines, { time, count, isRecorded });
+      this.backUpClaim(claim, ending, machines, { time, count, isRecorded }, serial);
     }
   }
 
-  private backUpClaim(claim: string, ending: Ending, machines: Machines, run: Attempt["run"]) {
+  private backUpClaim(
+    claim: string,
+    ending: Ending,
+    machines: Machines,
+    run: Attempt["run"],
+    serial: number,
+  ) {
     const cluster = this.clusterOf(machines);
     const binding = cluster?.bound.get(claim);
     if (cluster === undefined || binding === undefined) return;
@@ -425,7 +452,7 @@ export class World {
     const attempt = { ...binding, time: this.tick(), writes: writes ?? [], run };
     if (cluster.backups === "agent") {
       const reads = this.dice.pick([1, 1, 2]);
-      this.repository.addAttempt(attempt, writes === undefined ? "failed" : ending, reads);
+      this.repository.addAttempt(attempt, writes === undefined ? "failed" : ending, reads, serial);
     } else if (writes !== undefined && ending !== "killed") {
       const hasReceipt = ending !== "complete" || !this.dice.chance(this.withoutReceipt);
       if (hasReceipt && cluster.backups === "K8up" && this.isReplaced(binding)) return;
