@@ -165,8 +165,13 @@ const hasEndedSince = ({ claim, facts: { cluster, snapshots } }: ClaimCase): boo
   cluster.state === "from backup" &&
   (snapshots.get(claim) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
 
-const mayHaveDirectory = ({ volume }: { volume: string }, facts: PvcFacts): boolean =>
-  facts.unreadVms.length > 0 || facts.directories.some((one) => one.volume === volume);
+function mayHaveDirectory(source: { volume: string; node: string }, facts: PvcFacts): boolean {
+  const { directories, workers, unreadVms } = facts;
+  if (directories.some(({ volume }) => volume === source.volume)) return true;
+  // A worker that was not read may be that node under another name, unless both are workers.
+  const isWorker = (name: string): boolean => workers.some(({ node }) => node === name);
+  return unreadVms.some((vm) => vm === source.node || !isWorker(vm) || !isWorker(source.node));
+}
 
 function decideFate(one: ClaimCase): PvcFate {
   const { claim, facts, ends } = one;
@@ -301,10 +306,14 @@ function listOtherSnapshots(claimCase: ClaimCase, fate: PvcFate): PvcSnapshot[] 
   const [end] = ends;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
   const continuesChoice = fate.action === "restore" && end?.isChosen === true;
+  // A later volume that has started empty does not settle a choice between two writers.
+  const lastChosen = volumes.findLast(
+    ({ isChosen, generation }) => isChosen && generation <= (end?.generation ?? 0),
+  );
   const isLeftBehind = (one: PvcVolume): boolean =>
     end !== undefined &&
     Math.max(one.generation, FIRST_GENERATION) < end.generation &&
-    !isWrittenBeside(one, end) &&
+    ![end, lastChosen ?? end].some((later) => isWrittenBeside(one, later)) &&
     (continuesChoice || (survives && one.bound === undefined));
   const mayBeLost = (one: PvcVolume): boolean =>
     owed ? one.bound?.data !== "present" : !hasSurvived(one);
