@@ -12,7 +12,7 @@ export type StackLifetimeInputs = Pick<Inputs, "erase" | "copyOf" | "lease"> & L
 
 const HOLDER_LENGTH = 200;
 
-/** The lease of a copy, or what a destroy erases. `vms`: those of one hypervisor. */
+/** The lease of a temporary cluster, or what a destroy erases. `vms`: those of one hypervisor. */
 export function siteLifetime(
   { copy, onDestroy, cluster }: SiteModel,
   vms: readonly VmModel[],

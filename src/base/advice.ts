@@ -13,7 +13,7 @@ import { shellWord } from "./shell";
 export interface AdviceTarget {
   /** As for `--stack`. */
   stack?: string | undefined;
-  /** The stack that has the configuration, if that is another one, as for a copy. */
+  /** The stack that has the configuration, if that is another one, as for a temporary cluster. */
   configStack?: string | undefined;
   /** The project. Undefined if the user is there, or if the text is for other machines too. */
   directory?: string | undefined;

@@ -26,7 +26,7 @@ const recordSchema = z.object({
   /** Whether the site wanted the VM to run. */
   running: z.boolean().optional(),
   onDelete: z.string().optional(),
-  /** In the claim of a host: `erase`, or `keep` after the site has removed that. */
+  /** In the tenancy of a host: `erase`, or `keep` after the site has removed that. */
   onDestroy: z.string().optional(),
   /** The last text of `wipe` in the site. Only volumes have it. */
   wipe: z.string().optional(),

@@ -89,7 +89,7 @@ function siteIn(settings: string, project: string): string | undefined {
   }
 }
 
-/** Another process may remove the settings of a copy at any time. */
+/** Another process may remove the settings of a temporary cluster at any time. */
 function textIn(file: string, ...path: string[]): string | undefined {
   const value = ifPresent(() => parseDocument(readFileSync(file, "utf8")).getIn(path));
   return typeof value === "string" ? value : undefined;

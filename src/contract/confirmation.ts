@@ -70,7 +70,7 @@ export const confirmationSchema = z.object({
   claims: z.array(deletedPvcSchema).optional(),
   /** The words of contract/consent.ts for the questions that the user has answered. */
   consents: z.array(z.string()).optional(),
-  /** True: the stack is a copy, whose data goes with each host that leaves it. */
+  /** True: the stack is a temporary cluster, whose data goes with each host that leaves it. */
   erasesCopy: z.boolean().optional(),
   /** Absent if the run has no plan of the program. */
   basis: planBasisSchema.optional(),
@@ -84,6 +84,6 @@ export function isPvcLossConfirmed(
   confirmation: ConfirmedLosses | undefined,
   now: DeletedPvc,
 ): boolean {
-  const claims = confirmation?.claims ?? [];
-  return claims.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));
+  const pvcs = confirmation?.claims ?? [];
+  return pvcs.some(({ uid, isErased }) => uid === now.uid && (isErased || !now.isErased));
 }

@@ -41,13 +41,13 @@ export const fluxPlanSchema = z.object({
   isPushed: z.boolean(),
   /** The objects whose data goes. */
   losses: z.array(fluxLoss),
-  /** The claims whose volume stays, with its data. Absent: none. */
+  /** The PVCs whose volume stays, with its data. Absent: none. */
   released: z.array(fluxLoss).optional(),
-  /** The claims that get the volume of an earlier one, as NAMESPACE/NAME. Absent: none. */
+  /** The PVCs that get the volume of an earlier one, as NAMESPACE/NAME. Absent: none. */
   renamed: z.array(z.object({ claim: z.string(), from: z.string() })).optional(),
   /** The workloads whose pods are replaced, as NAMESPACE/NAME. Absent: none. */
   restartedApps: z.array(z.string()).optional(),
-  /** How to keep the data of the claims among `losses`. Absent: nothing would keep it. */
+  /** How to keep the data of the PVCs among `losses`. Absent: nothing would keep it. */
   advice: z.string().optional(),
   /** Only those with changes, and first those that delete. */
   kustomizations: z.array(kustomizationPlan),

@@ -21,7 +21,7 @@ export const runSettingsSchema = z
     adoptsObjects: z.boolean(),
     /** The program ends when the VMs run, before it registers the cluster. */
     isMachinesOnly: z.boolean(),
-    /** Some claims get their data later, so Flux's health checks may fail. */
+    /** Some PVCs get their data later, so Flux's health checks may fail. */
     areClaimsPending: z.boolean(),
     /** The user has confirmed the plan of a recovery, which has considered the backups. */
     isRecovery: z.boolean(),

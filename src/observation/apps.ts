@@ -53,17 +53,17 @@ export interface AppsStatus {
   stalls: Reading<MemberStall[]>;
   unready: Reading<UnreadyWorkload[]>;
   /** Those that have a volume. */
-  claims: Reading<PvcStatus[]>;
+  pvcs: Reading<PvcStatus[]>;
   /** The PVCs that wait for their data. */
   owed: Reading<OwedData[]>;
-  terminatingClaims: Reading<TerminatingPvc[]>;
+  terminatingPvcs: Reading<TerminatingPvc[]>;
   /** One reading for each other kind. */
   terminating: Reading<TerminatingObject[]>[];
   /** Both are undefined if the cluster has no bucket. */
   backups: Reading<PvcBackups | undefined>;
   dailyCheck: Reading<DailyCheck | undefined>;
   /** The PVCs that need no backup, also without a bucket. */
-  excludedClaims: Reading<string[]>;
+  excludedPvcs: Reading<string[]>;
   /** The members that the check has found down, and that are no longer. */
   mendedMembers: Reading<string[]>;
   /** The released volumes whose data is gone. */
@@ -72,7 +72,7 @@ export interface AppsStatus {
   strayDirectories: Reading<VolumeDirectory[]>;
   /** Those of released volumes. Absent if the disks were not searched. */
   releasedDirectories?: VolumeDirectory[];
-  /** Absent if the nodes were not read. `claims` then has the cause. */
+  /** Absent if the nodes were not read. `pvcs` then has the cause. */
   diskReports?: MemberDiskReport[];
   /** The parts without which the other fields were read. */
   gaps: UnreadPart[];
@@ -82,13 +82,13 @@ export interface AppsStatus {
 export const unreadApps = (unread: UnreadPart): AppsStatus => ({
   stalls: unread,
   unready: unread,
-  claims: unread,
+  pvcs: unread,
   owed: unread,
-  terminatingClaims: unread,
+  terminatingPvcs: unread,
   terminating: [unread],
   backups: unread,
   dailyCheck: unread,
-  excludedClaims: unread,
+  excludedPvcs: unread,
   mendedMembers: unread,
   lostVolumes: unread,
   strayDirectories: unread,
@@ -96,9 +96,9 @@ export const unreadApps = (unread: UnreadPart): AppsStatus => ({
 });
 
 /**
- * - `suspects`: the workloads, and the data and backups of claims. It logs in to a worker only for
- *   a claim whose pod cannot start.
- * - `all`: also the objects of Flux, and the copies of Ceph.
+ * - `suspects`: the workloads, and the data and backups of PVCs. It logs in to a worker only for
+ *   a PVC whose pod cannot start.
+ * - `all`: also the objects of Flux, and the replicas of Ceph.
  */
 export type AppsDepth = "all" | "suspects";
 
@@ -127,11 +127,11 @@ export async function readAppsStatus(
     return takeReading("the pods", findUnreadyWorkloads(objects, workloads.value));
   };
   let diskReports: MemberDiskReport[] | undefined;
-  const readClaims = async (): Promise<PvcStatus[]> => {
+  const readPvcs = async (): Promise<PvcStatus[]> => {
     diskReports = await observeDiskReports(context);
     const disks = await openWatchedDisks(context, gaps);
     const suspects =
-      depth === "suspects" ? await tryRead("the pods", listAwaitedClaims(objects)) : undefined;
+      depth === "suspects" ? await tryRead("the pods", listAwaitedPvcs(objects)) : undefined;
     const workloads = depth === "all" || hasLostHost ? knownValue(await listing) : undefined;
     return locatePvcs(objects, { ...disks, suspects, workloads }, tryRead);
   };
@@ -145,36 +145,35 @@ export async function readAppsStatus(
   const readCheck = (settings: InstalledBackups) => observeDailyCheck(objects, settings);
   const lists = Object.entries({ ...CLUSTER_WIDE_LISTS, ...(depth === "all" && APP_LISTS) });
 
-  const [unready, claims, terminatingClaims, backups, dailyCheck, ...terminating] =
-    await Promise.all([
-      readUnready(),
-      takeReading("the PVCs", readClaims()),
-      takeReading("the PVCs", findTerminatingPvcs(objects, listPods, now)),
-      takeReading("the backups of PVCs", withBucket(readBackups)),
-      takeReading("the check of the backups", withBucket(readCheck)),
-      ...lists.map(([kind, path]) =>
-        takeReading(`the kind ${kind}`, findTerminatingObjects(objects, kind, path, now)),
-      ),
-    ]);
+  const [unready, pvcs, terminatingPvcs, backups, dailyCheck, ...terminating] = await Promise.all([
+    readUnready(),
+    takeReading("the PVCs", readPvcs()),
+    takeReading("the PVCs", findTerminatingPvcs(objects, listPods, now)),
+    takeReading("the backups of PVCs", withBucket(readBackups)),
+    takeReading("the check of the backups", withBucket(readCheck)),
+    ...lists.map(([kind, path]) =>
+      takeReading(`the kind ${kind}`, findTerminatingObjects(objects, kind, path, now)),
+    ),
+  ]);
   const mayReattach = knownValue(backups)?.faults?.some((one) => "released" in one && one.released);
-  const [lostVolumes, mendedMembers, excludedClaims] = await Promise.all([
+  const [lostVolumes, mendedMembers, excludedPvcs] = await Promise.all([
     depth === "all" || mayReattach
       ? takeReading("the released volumes", findLostReleasedVolumes(context, objects, gaps))
       : NOT_NEEDED,
     readMendedMembers(context, objects, knownValue(dailyCheck), now),
-    takeReading("the PVCs", listExcludedClaims(objects)),
+    takeReading("the PVCs", listExcludedPvcs(objects)),
   ]);
   const stalls = await watching;
   return {
     stalls,
     unready: await withAppsOnSilentNodes(context, unready, knownValue(stalls) ?? []),
-    claims,
+    pvcs,
     owed: await owing,
-    terminatingClaims,
+    terminatingPvcs,
     terminating,
     backups,
     dailyCheck,
-    excludedClaims,
+    excludedPvcs,
     mendedMembers,
     lostVolumes,
     strayDirectories: NOT_NEEDED,
@@ -196,9 +195,9 @@ async function withAppsOnSilentNodes(
   return takeReading("the pods", found);
 }
 
-const listExcludedClaims = async (objects: ObjectApi): Promise<string[]> =>
+const listExcludedPvcs = async (objects: ObjectApi): Promise<string[]> =>
   (await listPvcs(objects))
-    .filter((claim) => needsNoBackup(claim, { excludedNamespaces: [] }))
+    .filter((pvc) => needsNoBackup(pvc, { excludedNamespaces: [] }))
     .map(({ metadata }) => pvcTitle(metadata));
 
 async function readMendedMembers(
@@ -253,13 +252,13 @@ async function findLostReleasedVolumes(
   return released.filter(isLost).map(({ metadata }) => metadata.name);
 }
 
-/** The claims of pending pods. A pod stays pending if the directory of its volume is missing. */
-async function listAwaitedClaims(objects: ObjectApi): Promise<Set<string>> {
+/** The PVCs of pending pods. A pod stays pending if the directory of its volume is missing. */
+async function listAwaitedPvcs(objects: ObjectApi): Promise<Set<string>> {
   const query = { ...ONE_PAGE, fieldSelector: "status.phase=Pending" };
-  const claims = (await objects.list("/api/v1/pods", query)).flatMap((pod) =>
+  const pvcs = (await objects.list("/api/v1/pods", query)).flatMap((pod) =>
     mountedPvcs(pod).map((name) => `${pod.metadata.namespace}/${name}`),
   );
-  return new Set(claims);
+  return new Set(pvcs);
 }
 
 const shouldAnswer = ({ pool }: ReadContext, member: ClusterMember | undefined): boolean =>
@@ -315,13 +314,11 @@ export async function observeVolumeData(
   }
   if (!isVolumeBound(volume)) return UNKNOWN_VOLUME_DATA;
   const objects = cluster.objects(limits);
-  const claims = await locatePvcs(objects, {
+  const pvcs = await locatePvcs(objects, {
     ...disks,
     workloads: await listAllWorkloads(objects),
   });
-  return (
-    claims.find(({ claim }) => claim === pvcTitle(volume.spec.claimRef)) ?? UNKNOWN_VOLUME_DATA
-  );
+  return pvcs.find(({ claim }) => claim === pvcTitle(volume.spec.claimRef)) ?? UNKNOWN_VOLUME_DATA;
 }
 
 /** False if its worker does not answer, or if another member has the data. */

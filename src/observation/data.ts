@@ -1,6 +1,6 @@
 /**
  * Observes what threatens the data of a stack, and is no output of a resource: the disks of hosts,
- * the backups and the claims. The last lines of `up` need that. An `up` without changes must not
+ * the backups and the PVCs. The last lines of `up` need that. An `up` without changes must not
  * log in again, so its preview takes the survey over the connections of the refresh.
  */
 import { takeReading } from "../base/reading";

@@ -11,7 +11,7 @@ import { urnStackPrefix } from "../base/urn";
 import type { ReadContext } from "./connections";
 
 /**
- * Whether the host has the claim, a VM or a volume of this stack. Other records do not count.
+ * Whether the host has the tenancy, a VM or a volume of this stack. Other records do not count.
  * `NixosSystem` writes its own before `Hypervisor` checks this, even on a host that has lost all
  * others.
  */
@@ -33,7 +33,7 @@ export function lostRecordsError(host: string): ProviderError {
 
 /**
  * Throws if the host has no record of this stack, because its VMs and volumes may only seem to be
- * gone. The claim is removed last, so it proves that the disk is mounted.
+ * gone. The tenancy is removed last, so it proves that the disk is mounted.
  */
 export async function requireRecords(
   context: ReadContext,

@@ -33,7 +33,7 @@ import { siteSchema } from "./schema";
 
 export interface LoadedSite {
   model: SiteModel;
-  /** The model of each copy. Empty for a site without `copies`. */
+  /** The model of each temporary cluster. Empty for a site without `copies`. */
   copies: SiteModel[];
   /** In the order of the file. */
   warnings: LocatedIssue[];
@@ -255,7 +255,7 @@ function kindOf(path: string): FileKind {
   }
 }
 
-/** The site, or each of its copies. Undefined if the file has errors. */
+/** The site, or each of its temporary clusters. Undefined if the file has errors. */
 export function tryLoadSites(file: string, stack: string): SiteModel[] | undefined {
   try {
     const { model, copies } = loadSiteWithWarnings(file, { stack });

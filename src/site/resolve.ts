@@ -20,7 +20,10 @@ import { resolveVms } from "./vm/resolve";
 
 export type SiteDraft = ReturnType<typeof resolveSiteDraft>;
 
-/** Reads each section of a file that has passed the schema. `copy`: the copy that it is for. */
+/**
+ * Reads each section of a file that has passed the schema. `copy`: the temporary cluster that it is
+ * for.
+ */
 export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedCluster) {
   const keys = read(TOP_LEVEL_SITE_KEYS, file);
   const flake = keys.flake.value;
@@ -48,7 +51,7 @@ export function resolveSiteDraft(file: Cursor, paths: Paths, copy?: NumberedClus
     flake: mapValue(keys.flake, paths.flake),
     onDestroy: optionalInModel(mapValue(keys.onDestroy, (stated) => (copy ? "erase" : stated))),
     copies,
-    /** Only if the site was loaded for the stack of a copy. */
+    /** Only if the site was loaded for the stack of a temporary cluster. */
     copy,
     credentials: { agent, identityFiles: mapValue(identityFiles, (all) => all.map(paths.file)) },
     cluster,

@@ -20,7 +20,7 @@ export interface StackSite {
   file: string;
   /** Default: the name of the file. */
   stack?: string;
-  /** Only for the stack of a copy. */
+  /** Only for the stack of a temporary cluster. */
   copy?: NumberedCluster;
   /** Its directory. Without it, the site is not compared with other ones. */
   project?: string;
@@ -28,7 +28,8 @@ export interface StackSite {
 
 /**
  * Finds a stack's site file, or throws `NoSiteFile`. `configured`: `site` of its configuration. The
- * stack dev-2 is a copy if it has no file of its own, and the site of dev has `copies`.
+ * stack dev-2 is a temporary cluster if it has no file of its own, and the site of dev has
+ * `copies`.
  */
 export function findStackSiteFile(project: string, stack: string, configured?: string): StackSite {
   const ownFile = (): string => siteFileOf(project, stack, configured);
@@ -37,19 +38,19 @@ export function findStackSiteFile(project: string, stack: string, configured?: s
     const files = siteFilesByStack(project);
     const file = configured === undefined ? (files.get(stack) ?? files.get(copy.of)) : ownFile();
     // If the file of dev cannot be read, its error says more than that dev-2 has no file.
-    const isCopy =
+    const isTemporary =
       file !== undefined &&
       parse(file).name !== stack &&
       (hasTemporaryClustersKey(file) ?? configured === undefined);
-    if (isCopy) return { file, stack, copy, project };
+    if (isTemporary) return { file, stack, copy, project };
   }
   return { file: ownFile(), stack, project };
 }
 
 /**
- * Loads a stack's site, and compares copies with the other sites. Throws a SiteError. `isStrict` is
- * for `validate` and runs. Other commands must still reach a copy that `count` no longer covers, or
- * that a new site conflicts with.
+ * Loads a stack's site, and compares temporary clusters with the other sites. Throws a SiteError.
+ * `isStrict` is for `validate` and runs. Other commands must still reach a temporary cluster that
+ * `count` no longer covers, or that a new site conflicts with.
  */
 export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
   requireOneSiteFile(site);
@@ -57,8 +58,8 @@ export function loadStackSite(site: StackSite, isStrict = false): LoadedSite {
 }
 
 /**
- * The address of the repository with a stack's PVCs, as restic takes it. Only that of a copy
- * depends on the CA of its cluster.
+ * The address of the repository with a stack's PVCs, as restic takes it. Only that of a temporary
+ * cluster depends on the CA of its cluster.
  */
 export function stackRepository(bucket: string, site: StackSite, caFingerprint?: string): string {
   const address = `${normalizeBucketAddress(bucket)}/${pvcBackupPath(site)}`;

@@ -246,7 +246,7 @@ describe("a PVC that is being deleted", () => {
   beforeAll(() => storage.addNamespace(namespace));
 
   const holderOf = async ({ name }: PvcName) =>
-    (await podsOn(NODE)).find(({ claims }) => claims?.includes(name));
+    (await podsOn(NODE)).find(({ pvcs }) => pvcs?.includes(name));
   const losses = async () => findPvcLosses(await api(), { nodes: [node(NODE)] });
 
   /** Writes a file, deletes the PVC under its pod, and returns the volume. */

@@ -426,7 +426,7 @@ describe("reattach", () => {
     );
     expect(request.confirm).not.toHaveBeenCalled();
     expect([await storage.read(claim), storage.fileIn(empty)]).toEqual(["old", "new"]);
-    expect(await reattach(old, request)).toMatchObject({ claim: "store/moved", replaced: [empty] });
+    expect(await reattach(old, request)).toMatchObject({ pvc: "store/moved", replaced: [empty] });
     const ofEmpty = { id: "1", time: "2020-01-01T00:00:00Z" };
     const moved = await getPersistentVolume(storage.objects, old);
     expect(dividePvcHistory([ofEmpty], moved)).toMatchObject({ unrestored: [], foreign: [] });

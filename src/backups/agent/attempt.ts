@@ -44,14 +44,14 @@ interface Part extends PvcToBackUp {
 /** A PVC that is deleted or gets another volume meanwhile has no outcome. */
 export async function backUpTogether(
   worker: Worker,
-  claims: readonly PvcToBackUp[],
+  pvcs: readonly PvcToBackUp[],
   ofRun: AttemptSettings["tags"],
 ): Promise<PvcOutcome[]> {
   const shared = { ...ofRun, attempt: randomBytes(8).toString("hex"), node: worker.node };
   const parts: Part[] = [];
-  for (const one of claims) {
-    const claim = await readIfStillBound(worker, one);
-    if (claim !== undefined) parts.push(beginPart(worker, { ...one, claim }, shared));
+  for (const one of pvcs) {
+    const pvc = await readIfStillBound(worker, one);
+    if (pvc !== undefined) parts.push(beginPart(worker, { ...one, pvc }, shared));
   }
   await captureParts(worker, parts);
   const outcomes: PvcOutcome[] = [];
@@ -61,23 +61,23 @@ export async function backUpTogether(
 
 async function readIfStillBound(
   { objects }: Worker,
-  { claim, volume }: PlacedPvc,
+  { pvc, volume }: PlacedPvc,
 ): Promise<KubePvc | undefined> {
-  const now = await getPvc(objects, claim.metadata);
+  const now = await getPvc(objects, pvc.metadata);
   return now?.spec.volumeName === volume.metadata.name ? now : undefined;
 }
 
 function beginPart(worker: Worker, target: PvcToBackUp, shared: AttemptSettings["tags"]): Part {
-  const { metadata } = target.claim;
+  const { metadata } = target.pvc;
   const settings: AttemptSettings = {
-    claim: metadata,
+    pvc: metadata,
     tags: { ...shared, ...describeVolume(target) },
     excludes: readExcludeOptions(metadata.annotations).words,
     parent: chooseParent(target),
     // While the API is down, nothing is restored, and the work of hours must not be lost.
     isReplaced: () =>
       readIfStillBound(worker, target).then(
-        (claim) => claim === undefined,
+        (pvc) => pvc === undefined,
         () => false,
       ),
   };
@@ -86,7 +86,7 @@ function beginPart(worker: Worker, target: PvcToBackUp, shared: AttemptSettings[
 
 /** The fields by which backups/clients/history.ts tells the volumes of a PVC apart. */
 function describeVolume(target: PvcToBackUp): AttemptSettings["tags"] {
-  const { claim: pvc, volume, attempts, serial } = target;
+  const { pvc, volume, attempts, serial } = target;
   const { annotations, creationTimestamp } = pvc.metadata;
   const name = pvc.spec.volumeName;
   const isChosen = PVC_ACCEPTED in annotations || PVC_DATA_SINCE in volume.metadata.annotations;
@@ -102,11 +102,11 @@ function describeVolume(target: PvcToBackUp): AttemptSettings["tags"] {
 }
 
 /** restic compares inodes, so only a snapshot of the volume's live files saves it any reading. */
-function chooseParent({ claim, listed }: PvcToBackUp): string | undefined {
+function chooseParent({ pvc, listed }: PvcToBackUp): string | undefined {
   const isUsable = (one: ListedSnapshot): boolean => {
-    const { read, volume = claim.spec.volumeName } = readSnapshotTags(one);
-    const isData = one.paths.includes(pvcPathInSnapshot(claim.metadata.name));
-    return isData && read !== "moment" && volume === claim.spec.volumeName;
+    const { read, volume = pvc.spec.volumeName } = readSnapshotTags(one);
+    const isData = one.paths.includes(pvcPathInSnapshot(pvc.metadata.name));
+    return isData && read !== "moment" && volume === pvc.spec.volumeName;
   };
   return listed
     .filter(isUsable)
@@ -130,7 +130,7 @@ async function openPart(worker: Worker, part: Part): Promise<OpenPart> {
     place,
     excludes: settings.excludes,
     save: (request) => saveFiles(worker, settings, request),
-    requirePausable: () => requireLocalWriters(worker, settings.claim),
+    requirePausable: () => requireLocalWriters(worker, settings.pvc),
   };
 }
 
@@ -165,29 +165,29 @@ function whilePartsPaused<T>(
   volumes: readonly OpenPart[],
   work: (limit: AbortSignal) => Promise<T>,
 ): Promise<T> {
-  const claims = volumes.map(({ part }) => part.settings.claim);
+  const pvcs = volumes.map(({ part }) => part.settings.pvc);
   const onThaw = (ms: number): void => {
     for (const { part } of volumes) part.pauseMs = (part.pauseMs ?? 0) + ms;
   };
   return withWorkerLock(worker, "pause", async () =>
-    whileFrozen(await listWriters(worker, claims), { signal: worker.signal, onThaw }, work),
+    whileFrozen(await listWriters(worker, pvcs), { signal: worker.signal, onThaw }, work),
   );
 }
 
-async function findFault(worker: Worker, { claim, captured = {} }: Part): Promise<Captured> {
+async function findFault(worker: Worker, { pvc, captured = {} }: Part): Promise<Captured> {
   if (captured.fault !== undefined || captured.snapshot === undefined) return captured;
-  const cause = readExcludeOptions(claim.metadata.annotations).fault;
+  const cause = readExcludeOptions(pvc.metadata.annotations).fault;
   if (cause !== undefined) return { fault: "annotation", cause };
   return (await findDamageInBackup(worker, captured.snapshot)) ?? {};
 }
 
 async function endPart(worker: Worker, part: Part): Promise<PvcOutcome[]> {
-  const { claim, settings, captured, pauseMs } = part;
+  const { pvc, settings, captured, pauseMs } = part;
   const { kind: read, moment } = captured ?? {};
   const { fault, cause } = await findFault(worker, part);
   const ofSnapshot = fault === undefined ? "complete" : "incomplete";
   const result = read === undefined ? "failed" : ofSnapshot;
-  const outcome = { claim: pvcTitle(claim.metadata), result, fault, cause, pauseMs } as const;
+  const outcome = { claim: pvcTitle(pvc.metadata), result, fault, cause, pauseMs } as const;
   try {
     const fields = { read, moment: moment?.toISOString(), result, fault, serial: `${part.serial}` };
     await saveReceipt(worker, settings, { ...fields, cause: cause?.slice(0, MAX_CAUSE_LENGTH) });

@@ -72,11 +72,11 @@ async function listNamespaces(worker: Worker): Promise<NamespaceToBackUp[]> {
   const serial = findNextSerial(all, volumes.map(readNotedGeneration));
   const namespaces = new Map<string, NamespaceToBackUp>();
   for (const one of placed.filter(({ volume }) => volume.spec.volumeMode !== "Block")) {
-    const name = one.claim.metadata.namespace;
+    const name = one.pvc.metadata.namespace;
     const count = one.owedSiblings;
     const namespace = getOrCreate(namespaces, name, () => ({ name, own: [], count }));
     namespace.count += 1;
-    const title = pvcTitle(one.claim.metadata);
+    const title = pvcTitle(one.pvc.metadata);
     const listed = snapshots.get(title) ?? [];
     const attempts = histories.get(title)?.attempts ?? [];
     if (one.node === worker.node) namespace.own.push({ ...one, listed, attempts, serial });

@@ -20,8 +20,8 @@ shift 2
 exec "$@" 9<&-`;
 
 /** The start of a command that sees `directory` at the path of this PVC. */
-export function mountedAs(directory: string, claim: string): string[] {
-  const script = ["sh", "-c", MOUNT, "sh", directory, pvcPathInSnapshot(claim)];
+export function mountedAs(directory: string, pvc: string): string[] {
+  const script = ["sh", "-c", MOUNT, "sh", directory, pvcPathInSnapshot(pvc)];
   return ["unshare", "--mount", "--propagation=slave", ...script];
 }
 

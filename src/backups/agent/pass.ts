@@ -17,7 +17,7 @@ import type { Worker } from "./worker";
 
 /** What all snapshots of one attempt share. */
 export interface AttemptSettings {
-  claim: PvcName;
+  pvc: PvcName;
   tags: Record<string, string | undefined>;
   excludes: readonly string[];
   /** The snapshot whose unchanged files restic need not read. */
@@ -48,11 +48,11 @@ const message = z.object({
  */
 function runBackup(
   { restic, status, signal }: PassWorker,
-  { claim, tags, isReplaced }: AttemptSettings,
+  { pvc, tags, isReplaced }: AttemptSettings,
   words: readonly string[],
   options: ResticOptions,
 ): Promise<Finished> {
-  const all = ["backup", "--json", `--host=${claim.namespace}`, ...words];
+  const all = ["backup", "--json", `--host=${pvc.namespace}`, ...words];
   all.push(...toSnapshotTags(tags).map((tag) => `--tag=${tag}`));
   const pauseMs = ({ count }: RetryAttempt): number => Math.min((count - 1) * 1000, LOCK_PAUSE_MS);
   const pace = { deadline: Date.now() + LOCK_WAIT_MS, signal, pauseMs, endsInPause: true };
@@ -61,7 +61,7 @@ function runBackup(
     const finished = await restic.until(signal).run(all, options);
     if (finished.code !== RESTIC_EXIT.locked) return finished;
     const holder = resticCause(finished.stderr).replace(/.*already /, "");
-    status(`${pvcTitle(claim)} waits for a lock: the bucket is ${holder}`);
+    status(`${pvcTitle(pvc)} waits for a lock: the bucket is ${holder}`);
     await restic.until(signal).run(["unlock"]);
     return new PollAgain(restic.failure(finished));
   });
@@ -73,8 +73,8 @@ export async function saveFiles(
   attempt: AttemptSettings,
   { kind, directory, moment, parent = attempt.parent, signal, onSaved }: PassRequest,
 ): Promise<ResticPass> {
-  const top = pvcPathInSnapshot(attempt.claim.name);
-  const doing = `backing up ${pvcTitle(attempt.claim)}`;
+  const top = pvcPathInSnapshot(attempt.pvc.name);
+  const doing = `backing up ${pvcTitle(attempt.pvc)}`;
   status(doing);
   const showProgress = followResticProgress(doing, status);
   let summary: z.infer<typeof message> | undefined;
@@ -100,7 +100,7 @@ export async function saveFiles(
     { restic, status, signal },
     { ...attempt, tags: { ...attempt.tags, read: kind, moment: moment.toISOString() } },
     words,
-    { wrapper: mountedAs(directory, attempt.claim.name), onLine },
+    { wrapper: mountedAs(directory, attempt.pvc.name), onLine },
   );
   if (summary?.snapshot_id === undefined) throw restic.failure(finished);
   const error = finished.code === 0 ? undefined : resticCause(finished.stderr);
@@ -112,7 +112,7 @@ export async function saveReceipt(
   attempt: AttemptSettings,
   fields: AttemptSettings["tags"],
 ): Promise<void> {
-  const words = ["--force", "--stdin", `--stdin-filename=${receiptPath(attempt.claim.name)}`];
+  const words = ["--force", "--stdin", `--stdin-filename=${receiptPath(attempt.pvc.name)}`];
   const tagged = { ...attempt, tags: { ...attempt.tags, ...fields } };
   const finished = await runBackup(worker, tagged, words, { input: "The tags have the result.\n" });
   if (finished.code !== 0) throw worker.restic.failure(finished);

@@ -26,9 +26,9 @@ export async function restoreSnapshot(
   worker: Worker,
   request: RestoreRequest,
 ): Promise<RestoreLosses> {
-  const claim = await getPvc(worker.objects, request.into);
-  const title = claim?.metadata.annotations[RESTORING_PVC];
-  const volume = claim && (await getPersistentVolume(worker.objects, claim.spec.volumeName));
+  const pvc = await getPvc(worker.objects, request.into);
+  const title = pvc?.metadata.annotations[RESTORING_PVC];
+  const volume = pvc && (await getPersistentVolume(worker.objects, pvc.spec.volumeName));
   if (title === undefined || volume === undefined) {
     throw new ProviderError("foreign", `no restore has made the PVC ${pvcTitle(request.into)}`);
   }

@@ -29,8 +29,8 @@ async function perform(worker: Worker, request: AgentRequest): Promise<unknown> 
       return resticSnapshot.array().parse(JSON.parse(listed));
     }
     case "backup":
-      return backUpWorkerPvcs(worker, request.run, ({ claim }) =>
-        request.claims.includes(pvcTitle(claim.metadata)),
+      return backUpWorkerPvcs(worker, request.run, ({ pvc }) =>
+        request.claims.includes(pvcTitle(pvc.metadata)),
       );
     case "check":
       return checkNow(worker);

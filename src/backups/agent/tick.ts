@@ -56,11 +56,11 @@ const hasRunSince = (schedule: string, since: number, now: number): boolean =>
 
 /** An incomplete backup is not due before its time: what a repeat can cure was repeated at once. */
 export function isBackupDue(
-  { claim, volume, listed }: PvcToBackUp,
+  { pvc, volume, listed }: PvcToBackUp,
   { pvcSchedule, created }: Pick<InstalledBackups, "pvcSchedule" | "created">,
   now: number,
 ): boolean {
-  const ended = listBackupAttempts(listed, claim.metadata.name)
+  const ended = listBackupAttempts(listed, pvc.metadata.name)
     .filter(({ receipt }) => receipt?.volume === volume.metadata.name)
     .filter(({ receipt }) => receipt?.fault !== "error")
     .filter(({ time }) => !isBackupFromFuture(time, now))

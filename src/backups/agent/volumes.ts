@@ -91,8 +91,8 @@ export async function deleteLeftHolders(worker: Worker): Promise<void> {
   const labelSelector = `${HOLDER_LABEL}=${node}`;
   for (const pod of await objects.list("/api/v1/pods", { labelSelector })) {
     const [name = ""] = mountedPvcs(pod);
-    const claim = await getPvc(objects, { ...pod.metadata, name });
-    await ifWorkerLockIsFree(worker, claim?.spec.volumeName ?? name, () =>
+    const pvc = await getPvc(objects, { ...pod.metadata, name });
+    await ifWorkerLockIsFree(worker, pvc?.spec.volumeName ?? name, () =>
       objects.delete(podApiPath(pod), pod.metadata.uid),
     );
   }

@@ -56,27 +56,27 @@ function listContainers(pod: KubeObject): WritingContainer[] {
 
 type WorkerApi = Pick<Worker, "objects" | "node">;
 
-/** `claims`: of one namespace. */
+/** `pvcs`: of one namespace. */
 async function listWritingPods(
   { objects }: WorkerApi,
-  claims: readonly PvcName[],
+  pvcs: readonly PvcName[],
 ): Promise<KubeObject[]> {
-  const pods = await objects.list(podsApiPath(claims[0]?.namespace ?? ""));
-  return pods.filter((pod) => claims.some(({ name }) => mayWriteTo(pod, name)));
+  const pods = await objects.list(podsApiPath(pvcs[0]?.namespace ?? ""));
+  return pods.filter((pod) => pvcs.some(({ name }) => mayWriteTo(pod, name)));
 }
 
 /** The containers on this worker whose pod writes to one of these PVCs of a namespace. */
 export async function listWriters(
   worker: WorkerApi,
-  claims: readonly PvcName[],
+  pvcs: readonly PvcName[],
 ): Promise<WritingContainer[]> {
-  const pods = await listWritingPods(worker, claims);
+  const pods = await listWritingPods(worker, pvcs);
   return pods.filter((pod) => nodeOfPod(pod) === worker.node).flatMap(listContainers);
 }
 
 /** Throws if a pod on another worker writes to the PVC. */
-export async function requireLocalWriters(worker: WorkerApi, claim: PvcName): Promise<void> {
-  const other = (await listWritingPods(worker, [claim])).find(
+export async function requireLocalWriters(worker: WorkerApi, pvc: PvcName): Promise<void> {
+  const other = (await listWritingPods(worker, [pvc])).find(
     (pod) => nodeOfPod(pod) !== worker.node && podStatus.parse(pod.status).phase === "Running",
   );
   if (other === undefined) return;

@@ -12,9 +12,9 @@ export const agentSettings = z.object({
 });
 export type AgentSettings = z.infer<typeof agentSettings>;
 
-const claim = z.object({ namespace: z.string(), name: z.string() });
+const pvc = z.object({ namespace: z.string(), name: z.string() });
 /** Files of a snapshot, for a PVC. `source` is the name that their PVC has in the snapshot. */
-const fill = { snapshot: z.hex(), source: z.string(), into: claim, bytes: z.number() };
+const fill = { snapshot: z.hex(), source: z.string(), into: pvc, bytes: z.number() };
 
 /** All workers that get the same one give the PVCs of a namespace the same run. */
 const backupRun = z.object({ key: z.string(), time: z.iso.datetime() });

@@ -153,7 +153,7 @@ export const formatSnapshotTime = (time: string): string =>
   `${new Date(time).toISOString().slice(0, 16).replace("T", " ")} UTC`;
 
 /** `5f1c2b0a  2027-01-31 02:15 UTC  3 files, 8,388,608 bytes  complete` */
-function describeClaimSnapshot(snapshot: PvcSnapshot): string {
+function describePvcSnapshot(snapshot: PvcSnapshot): string {
   const { id, time, content, receipt } = snapshot;
   const size =
     content && `${plural(content.files, "file")}, ${content.bytes.toLocaleString("en")} bytes`;
@@ -179,7 +179,7 @@ export function describePvcHistory(history: PvcHistory, chosen?: PvcSnapshot): s
     .filter((_, index) => !chosen || Math.abs(index - byTime.indexOf(chosen)) <= NEIGHBOURS)
     .map(
       (one) =>
-        `${one === chosen ? ">" : " "} ${describeClaimSnapshot(one)}` +
+        `${one === chosen ? ">" : " "} ${describePvcSnapshot(one)}` +
         (own.includes(one) ? "" : volumeNote(one) + writerNote(one)),
     );
 }

@@ -43,13 +43,13 @@ export async function readRepositoryIds(objects: ObjectApi): Promise<Record<stri
 
 /** Whether the owner has excluded the PVC, or it ends with its pod or job. */
 export function needsNoBackup(
-  claim: KubePvc,
+  pvc: KubePvc,
   { excludedNamespaces }: Pick<BackupSettings, "excludedNamespaces">,
 ): boolean {
-  const { namespace, annotations } = claim.metadata;
+  const { namespace, annotations } = pvc.metadata;
   return (
     /^(false|f|0)$/i.test(annotations[BACKUP_ANNOTATION] ?? "") ||
     excludedNamespaces.includes(namespace) ||
-    isScratchPvc(claim)
+    isScratchPvc(pvc)
   );
 }

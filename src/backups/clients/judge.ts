@@ -82,14 +82,14 @@ export interface PvcBackups {
 
 export interface BackupFacts {
   settings: InstalledBackups;
-  claims: readonly KubePvc[];
+  pvcs: readonly KubePvc[];
   volumes: readonly PersistentVolume[];
   /** Those of the PVCs' repository. Undefined if it was not read. */
   snapshots: readonly StoredSnapshot[] | undefined;
 }
 
 /** A PVC with its volume, and with what the bucket has under its name. */
-interface BoundClaim {
+interface BoundPvc {
   title: string;
   pvc: KubePvc;
   volume: PersistentVolume;
@@ -99,12 +99,12 @@ interface BoundClaim {
 }
 
 export function judgePvcBackups(facts: BackupFacts, now: number): PvcBackups {
-  const { settings, claims, volumes, snapshots } = facts;
+  const { settings, pvcs, volumes, snapshots } = facts;
   const stored = followPvcRenames(snapshots ?? [], volumes);
   const byName = new Map(volumes.map((one) => [one.metadata.name, one]));
   const rows: PvcBackups["claims"] = {};
   const faults: JudgedFault[] = [];
-  for (const pvc of claims) {
+  for (const pvc of pvcs) {
     const title = pvcTitle(pvc.metadata);
     const attempts = stored.get(title)?.attempts ?? [];
     const volume = byName.get(pvc.spec.volumeName);
@@ -117,13 +117,13 @@ export function judgePvcBackups(facts: BackupFacts, now: number): PvcBackups {
       }
       continue;
     }
-    const bound = joinClaim(pvc, volume, attempts, now);
+    const bound = joinPvc(pvc, volume, attempts, now);
     const isLate = snapshots !== undefined && isOverdue(bound, settings, now);
     rows[title] = {
       state: isExcluded ? "excluded" : isLate ? "overdue" : "scheduled",
       ...(bound.newest && { newest: bound.newest }),
     };
-    if (isJudged) faults.push(...judgeClaim(bound, facts, now));
+    if (isJudged) faults.push(...judgePvc(bound, facts, now));
   }
   return { claims: rows, ...(snapshots && { faults }) };
 }
@@ -136,12 +136,12 @@ const isGivenUp = (backup: Pick<BackupAttempt, "receipt">, pvc: KubePvc): boolea
 const wasPvcAccepted = ({ metadata }: KubePvc): boolean =>
   !Number.isNaN(Date.parse(metadata.annotations[PVC_ACCEPTED] ?? ""));
 
-function joinClaim(
+function joinPvc(
   pvc: KubePvc,
   volume: PersistentVolume,
   attempts: BackupAttempt[],
   now: number,
-): BoundClaim {
+): BoundPvc {
   const isPast = (one: { time: string }): boolean => !isBackupFromFuture(one.time, now);
   const snapshots = attempts.flatMap(({ snapshot }) => snapshot ?? []);
   const history = dividePvcHistory(snapshots, volume);
@@ -150,7 +150,7 @@ function joinClaim(
 }
 
 /** A second writer, and the first of the other faults. The later ones can follow from it. */
-function judgeClaim(bound: BoundClaim, facts: BackupFacts, now: number): JudgedFault[] {
+function judgePvc(bound: BoundPvc, facts: BackupFacts, now: number): JudgedFault[] {
   const { title, pvc } = bound;
   if (pvc.spec.volumeMode === "Block") return [{ kind: "block", claim: title }];
   const writer = findSecondWriter(bound);
@@ -160,7 +160,7 @@ function judgeClaim(bound: BoundClaim, facts: BackupFacts, now: number): JudgedF
   return isLate ? [...faults, { kind: "overdue", claim: title }] : faults;
 }
 
-function isOverdue({ volume, newest }: BoundClaim, settings: InstalledBackups, now: number) {
+function isOverdue({ volume, newest }: BoundPvc, settings: InstalledBackups, now: number) {
   const lacksSince = Math.max(
     volumeDataSince(volume),
     Date.parse(settings.created),
@@ -170,7 +170,7 @@ function isOverdue({ volume, newest }: BoundClaim, settings: InstalledBackups, n
 }
 
 /** `pvc accept` declines all that the other cluster has written until then. */
-function findSecondWriter(bound: BoundClaim): JudgedFault | undefined {
+function findSecondWriter(bound: BoundPvc): JudgedFault | undefined {
   const { title, pvc, volume, attempts, newest } = bound;
   // A failed attempt has no snapshot, but also shows that the other cluster runs.
   const tries = attempts.map((one) => one.snapshot ?? { ...one, id: "", storedAs: pvc.metadata });
@@ -183,7 +183,7 @@ function findSecondWriter(bound: BoundClaim): JudgedFault | undefined {
 }
 
 function findReplacedVolume(
-  { title, pvc, history }: BoundClaim,
+  { title, pvc, history }: BoundPvc,
   { settings, volumes }: BackupFacts,
 ): JudgedFault | undefined {
   const lost = findUnrestoredSnapshot(history.unrestored);
@@ -197,7 +197,7 @@ function findReplacedVolume(
 
 /** An attempt without a receipt may still run. If it was killed, the backup becomes overdue. */
 function findFailedAttempt(
-  { title, volume, attempts }: BoundClaim,
+  { title, volume, attempts }: BoundPvc,
   now: number,
 ): JudgedFault | undefined {
   const { name } = volume.metadata;

@@ -17,7 +17,7 @@ import { listOwedData } from "../../pvcs/clients/owed/records";
 import { needsNoBackup } from "./installation";
 
 export interface PlacedPvc {
-  claim: KubePvc;
+  pvc: KubePvc;
   volume: PersistentVolume;
   /** Undefined if no ready worker is known to have the volume. */
   node: string | undefined;
@@ -40,10 +40,10 @@ const podVolumes = z.object({
 });
 
 /** Whether a container of the pod has the PVC mounted, and not only for reading. */
-export function mayWriteTo({ spec }: KubeObject, claim: string): boolean {
+export function mayWriteTo({ spec }: KubeObject, pvc: string): boolean {
   const pod = podVolumes.parse(spec);
   const names = pod.volumes
-    .filter(({ persistentVolumeClaim: one }) => one?.claimName === claim && !one.readOnly)
+    .filter(({ persistentVolumeClaim: one }) => one?.claimName === pvc && !one.readOnly)
     .map(({ name }) => name);
   return [...pod.containers, ...pod.initContainers]
     .flatMap(({ volumeMounts }) => volumeMounts)
@@ -63,7 +63,7 @@ export async function placePvcs(
   objects: ObjectApi,
   settings: BackupSettings,
 ): Promise<PlacedPvc[]> {
-  const [claims, volumes, nodes, pods, owed] = await Promise.all([
+  const [pvcs, volumes, nodes, pods, owed] = await Promise.all([
     listPvcs(objects),
     listPersistentVolumes(objects),
     listReadyNodes(objects),
@@ -77,15 +77,15 @@ export async function placePvcs(
     }
   }
   const byName = new Map(volumes.map((volume) => [volume.metadata.name, volume]));
-  return claims.flatMap((claim) => {
-    const volume = byName.get(claim.spec.volumeName);
-    if (volume === undefined || needsNoBackup(claim, settings)) return [];
-    const waiting = owed.filter((one) => one.claim.namespace === claim.metadata.namespace);
-    if (waiting.some((one) => one.claim.name === claim.metadata.name)) return [];
-    const users = usedBy.get(pvcTitle(claim.metadata)) ?? [];
-    const writers = users.filter((pod) => mayWriteTo(pod, claim.metadata.name));
+  return pvcs.flatMap((pvc) => {
+    const volume = byName.get(pvc.spec.volumeName);
+    if (volume === undefined || needsNoBackup(pvc, settings)) return [];
+    const waiting = owed.filter((one) => one.claim.namespace === pvc.metadata.namespace);
+    if (waiting.some((one) => one.claim.name === pvc.metadata.name)) return [];
+    const users = usedBy.get(pvcTitle(pvc.metadata)) ?? [];
+    const writers = users.filter((pod) => mayWriteTo(pod, pvc.metadata.name));
     const node = chooseNode(nodes, volume, writers.length > 0 ? writers : users);
-    return { claim, volume, node, owedSiblings: waiting.length };
+    return { pvc, volume, node, owedSiblings: waiting.length };
   });
 }
 

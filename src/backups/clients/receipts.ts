@@ -110,8 +110,8 @@ export type StoredSnapshot = z.infer<typeof stored>;
 export const resticSnapshotList = z.array(stored);
 
 /** Where a snapshot has the files of a PVC. */
-export const pvcPathInSnapshot = (claim: string): string => `/data/${claim}`;
-export const receiptPath = (claim: string): string => `/receipt:${claim}`;
+export const pvcPathInSnapshot = (pvc: string): string => `/data/${pvc}`;
+export const receiptPath = (pvc: string): string => `/receipt:${pvc}`;
 const K8UP_RECEIPT = "/receipt?";
 
 export interface PvcSnapshot extends Omit<ListedSnapshot, "hostname" | "paths" | "tags"> {
@@ -157,21 +157,21 @@ export function groupByPvc(all: readonly StoredSnapshot[]): Map<string, StoredSn
 /** The oldest first. `listed`: snapshots of the PVC's namespace. */
 export function listBackupAttempts(
   listed: readonly ListedSnapshot[],
-  claim: string,
+  pvc: string,
 ): BackupAttempt[] {
-  const paths = [pvcPathInSnapshot(claim), receiptPath(claim)];
+  const paths = [pvcPathInSnapshot(pvc), receiptPath(pvc)];
   const tagged = new Map<string, ListedSnapshot[]>();
   const ofK8up = new Map<number, ListedSnapshot[]>();
   for (const one of listed) {
     const isOwn = (path: string): boolean =>
-      paths.includes(path) || path.startsWith(`${K8UP_RECEIPT}claim=${claim}&`);
+      paths.includes(path) || path.startsWith(`${K8UP_RECEIPT}claim=${pvc}&`);
     if (!one.paths.some(isOwn)) continue;
     const { attempt } = readSnapshotTags(one);
     if (attempt !== undefined) getOrCreate(tagged, attempt, () => []).push(one);
     else getOrCreate(ofK8up, Math.floor(Date.parse(one.time) / 1000), () => []).push(one);
   }
   return [
-    ...[...tagged.values()].flatMap((parts) => joinAttempt(parts, claim)),
+    ...[...tagged.values()].flatMap((parts) => joinAttempt(parts, pvc)),
     ...[...ofK8up.values()].flatMap((parts) => joinK8upSecond(parts)),
   ].sort(compareBackups);
 }
@@ -187,7 +187,7 @@ export const readSnapshotTags = ({ tags }: ListedSnapshot): Partial<Record<strin
 
 const isData = ({ paths }: ListedSnapshot): boolean => paths[0]?.startsWith("/data/") === true;
 
-const toClaimSnapshot = (
+const toPvcSnapshot = (
   { id, time, content, hostname, paths: [path = ""] }: ListedSnapshot,
   found: BackupReceipt | undefined,
 ): PvcSnapshot => ({
@@ -213,7 +213,7 @@ function joinAttempt(parts: readonly ListedSnapshot[], claim: string): BackupAtt
   return [
     {
       time: (data ?? main).time,
-      snapshot: data && toClaimSnapshot(data, found),
+      snapshot: data && toPvcSnapshot(data, found),
       receipt: written && found,
       ids,
       drafts: parts.map(({ id }) => id).filter((id) => !ids.includes(id)),
@@ -229,7 +229,7 @@ function joinK8upSecond(parts: readonly ListedSnapshot[]): BackupAttempt[] {
   const merged = mergeReceipts(receipts);
   const ofData = parts.filter(isData).map((one) => ({
     time: one.time,
-    snapshot: toClaimSnapshot(one, merged),
+    snapshot: toPvcSnapshot(one, merged),
     receipt: merged,
     ids: [one.id, ...ids],
     drafts: [],

@@ -62,14 +62,14 @@ export function followPvcRenames(
     const attempts = new Set([...inherited, ...(stored.get(title) ?? [])]);
     return [...attempts].sort(compareBackups);
   };
-  const claims = new Map<string, AttemptedPvc>();
+  const pvcs = new Map<string, AttemptedPvc>();
   for (const title of [...new Set([...stored.keys(), ...renames.keys()])].sort()) {
     const attempts = collect(title, []);
     const snapshots = attempts.flatMap(({ snapshot }) => snapshot ?? []);
-    claims.set(title, { name: toPvcName(title), attempts, snapshots });
+    pvcs.set(title, { name: toPvcName(title), attempts, snapshots });
   }
-  markFormerNames(claims, renames);
-  return claims;
+  markFormerNames(pvcs, renames);
+  return pvcs;
 }
 
 /** The PVCs that have a backup. It leaves out those of which the bucket has only receipts. */
@@ -136,14 +136,14 @@ function takeUntilRename(former: readonly BackupAttempt[], rename: Rename): Back
 }
 
 function markFormerNames(
-  claims: ReadonlyMap<string, AttemptedPvc>,
+  pvcs: ReadonlyMap<string, AttemptedPvc>,
   renames: ReadonlyMap<string, readonly Rename[]>,
 ): void {
   for (const [title, ofTitle] of renames) {
-    const heir = claims.get(title);
+    const heir = pvcs.get(title);
     if (heir === undefined) continue;
     const inherited = new Set(heir.attempts);
-    for (const former of ofTitle.flatMap(({ from }) => claims.get(from) ?? [])) {
+    for (const former of ofTitle.flatMap(({ from }) => pvcs.get(from) ?? [])) {
       // Two names that have the same backups must not point to each other.
       if (heir.renamedTo === former.name) continue;
       if (former.attempts.every((one) => inherited.has(one))) former.renamedTo = heir.name;

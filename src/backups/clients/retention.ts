@@ -77,8 +77,8 @@ export function choosePvcSnapshotsToForget(
   now: number,
 ): string[] {
   // The backups under a former name count with those of the present one.
-  const claims = [...followPvcRenames(snapshots).values()].filter((one) => !one.renamedTo);
-  const all = claims.flatMap(({ attempts }) => attempts);
+  const pvcs = [...followPvcRenames(snapshots).values()].filter((one) => !one.renamedTo);
+  const all = pvcs.flatMap(({ attempts }) => attempts);
   const isPast = ({ time }: Dated): boolean => !isBackupFromFuture(time, now);
   const untouched = all.filter(
     (one) => !isPast(one) || (!one.receipt && now - Date.parse(one.time) < RUNNING_MS),
@@ -86,14 +86,14 @@ export function choosePvcSnapshotsToForget(
   const parents = new Set(findParentSnapshots(snapshots, volumes, now));
   const wanted = new Set([
     ...untouched,
-    ...claims.flatMap(({ attempts }) => keepAttempts(attempts.filter(isPast), retention)),
+    ...pvcs.flatMap(({ attempts }) => keepAttempts(attempts.filter(isPast), retention)),
     // Without the rest of its attempt, a draft would pass for a backup that was killed.
     ...all.filter((one) => listAllIds(one).some((id) => parents.has(id))),
   ]);
   const wantedBackups = new Set([...wanted].flatMap(({ snapshot }) => snapshot ?? []));
   const inRuns = new Set(
-    [...new Set(claims.map(({ name }) => name.namespace))]
-      .map((namespace) => listBackupRuns(claims, namespace).filter(isPast))
+    [...new Set(pvcs.map(({ name }) => name.namespace))]
+      .map((namespace) => listBackupRuns(pvcs, namespace).filter(isPast))
       .flatMap((runs) => keepRuns(runs, wantedBackups, retention))
       .flatMap(({ backups }) => [...backups.values()]),
   );

@@ -51,9 +51,9 @@ export const snapshotMoment = ({ time, receipt }: PvcSnapshot): number =>
 
 const isComplete = (snapshot: PvcSnapshot): boolean => !isSnapshotIncomplete(snapshot);
 
-/** The oldest first. `claims`: those of the whole bucket, as a PVC can change its namespace. */
-export function listBackupRuns(claims: readonly BackedUpPvc[], namespace: string): BackupRun[] {
-  const own = claims.filter(
+/** The oldest first. `pvcs`: those of the whole bucket, as a PVC can change its namespace. */
+export function listBackupRuns(pvcs: readonly BackedUpPvc[], namespace: string): BackupRun[] {
+  const own = pvcs.filter(
     ({ name, renamedTo }) => name.namespace === namespace && renamedTo?.namespace !== namespace,
   );
   const names = nameSnapshots(own);
@@ -67,7 +67,7 @@ export function listBackupRuns(claims: readonly BackedUpPvc[], namespace: string
     const count = Math.max(...snapshots.map(({ receipt }) => receipt?.runPvcs ?? 0));
     // Otherwise, the count says nothing of the PVCs that this namespace had.
     const isCounted = !run.isInferred && snapshots[0]?.storedAs.namespace === namespace;
-    const lacksOne = snapshots.length < count || (!isCounted && lacksClaim(run, own));
+    const lacksOne = snapshots.length < count || (!isCounted && lacksPvc(run, own));
     const hasSecondWriter = (): boolean =>
       own.some(({ name, snapshots: all }) => {
         const backup = run.backups.get(name.name);
@@ -75,7 +75,7 @@ export function listBackupRuns(claims: readonly BackedUpPvc[], namespace: string
       });
     return [{ ...run, isComplete: !lacksOne && snapshots.every(isComplete), hasSecondWriter }];
   };
-  return [...groupRecordedRuns(claims, [...names.keys()]), ...inferRuns(names)]
+  return [...groupRecordedRuns(pvcs, [...names.keys()]), ...inferRuns(names)]
     .flatMap(toRun)
     .sort((a, b) => Date.parse(a.time) - Date.parse(b.time));
 }
@@ -93,18 +93,18 @@ function nameSnapshots(own: readonly BackedUpPvc[]): Map<PvcSnapshot, string> {
 
 /** The backups of each run to which one of `wanted` belongs, also those of other PVCs. */
 function groupRecordedRuns(
-  claims: readonly BackedUpPvc[],
+  pvcs: readonly BackedUpPvc[],
   wanted: readonly PvcSnapshot[],
 ): PvcSnapshot[][] {
   const ids = new Set(wanted.flatMap(({ receipt }) => receipt?.run ?? []));
-  const all = new Set(claims.flatMap(({ snapshots }) => snapshots));
+  const all = new Set(pvcs.flatMap(({ snapshots }) => snapshots));
   const recorded = [...all].filter(({ receipt }) => ids.has(receipt?.run ?? ""));
   const runs = groupBy(recorded, (one) => `${one.storedAs.namespace} ${one.receipt?.run ?? ""}`);
   return runs.map((ofRun) => {
     const chosen = groupBy(ofRun, ({ receipt }) => receipt?.node).flatMap(chooseAttempt);
     // A PVC that has moved during the run has a backup on two workers.
     return groupBy(chosen, ({ storedAs }) => storedAs.name).flatMap(
-      (ofClaim) => ofClaim.findLast(isComplete) ?? ofClaim.slice(-1),
+      (ofPvc) => ofPvc.findLast(isComplete) ?? ofPvc.slice(-1),
     );
   });
 }
@@ -166,7 +166,7 @@ function buildRun(
 }
 
 /** Whether a PVC that had backups at the time of the run has none in it. */
-function lacksClaim(
+function lacksPvc(
   { time, backups }: Pick<BackupRun, "time" | "backups">,
   own: readonly BackedUpPvc[],
 ): boolean {

@@ -40,17 +40,17 @@ export function backUpEverything(
         noteFailure,
       );
     const begun = hasBackups ? ofCluster() : undefined;
-    const ofClaims = withPvcWork(within(context, PVC_WORK_SECONDS), async (work) => {
+    const ofPvcs = withPvcWork(within(context, PVC_WORK_SECONDS), async (work) => {
       const results = await backUpPvcs(work, () => true);
       // Without a bucket, it reports why the cluster gets no backup either.
       const code = await (begun ?? (results === undefined ? ofCluster() : EXIT.done));
       if (results !== undefined) {
         return reportPvcBackups(terminal, results).length > 0 ? EXIT.failed : code;
       }
-      const leavesOut = await reportLeftOutClaims(terminal, context);
+      const leavesOut = await reportLeftOutPvcs(terminal, context);
       return leavesOut && flags.all && code === EXIT.done ? EXIT.findings : code;
     });
-    const [code] = await Promise.all([ofClaims.catch(noteFailure), begun]);
+    const [code] = await Promise.all([ofPvcs.catch(noteFailure), begun]);
     if (code === EXIT.failed) return code;
     const leavesOut = await reportLeftOutHostPaths(terminal, context);
     return leavesOut && flags.all ? EXIT.findings : code;
@@ -58,9 +58,9 @@ export function backUpEverything(
 }
 
 /** For a site without a bucket. Returns whether it has a PVC that needs backups. */
-async function reportLeftOutClaims(terminal: Terminal, context: Context): Promise<boolean> {
+async function reportLeftOutPvcs(terminal: Terminal, context: Context): Promise<boolean> {
   const leftOut = (await listPvcs(context.pool.cluster().objects(context)))
-    .filter((claim) => !needsNoBackup(claim, { excludedNamespaces: [] }))
+    .filter((pvc) => !needsNoBackup(pvc, { excludedNamespaces: [] }))
     .map(({ metadata }) => pvcTitle(metadata));
   if (leftOut.length === 0) return false;
   terminal.note(

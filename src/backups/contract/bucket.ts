@@ -45,7 +45,7 @@ export function normalizeBucketAddress(address: string): string {
 const FINGERPRINT_DIGITS = 16;
 
 /**
- * Gives each cluster of a copy its own repository. The stack `dev-2` serves one holder after
+ * Gives each temporary cluster its own repository. The stack `dev-2` serves one holder after
  * another, so `site.dev-2` would pass the backups on. Each holder gets a new cluster, so the start
  * of its CA's fingerprint follows: `site.dev-2.9f86d081884c7d65`.
  */

@@ -3,13 +3,13 @@ import { DOCS } from "../../contract/manual";
 
 export const PVC_BACKUPS_PAGE = `${DOCS}/backups.md`;
 
-/** Annotates the interim PVC through which a restore fills a volume: NAMESPACE/CLAIM. */
+/** Annotates the interim PVC through which a restore fills a volume: NAMESPACE/NAME. */
 export const RESTORING_PVC = "pulumi-microvm/restoring";
 /** Annotates a volume with the ID of the snapshot that has filled it. */
 export const RESTORED_SNAPSHOT = "pulumi-microvm/restored-snapshot";
 /**
  * Annotates a volume that was restored, reattached or accepted: since when it has the data of its
- * claim, in RFC 3339.
+ * PVC, in RFC 3339.
  */
 export const PVC_DATA_SINCE = "pulumi-microvm/data-since";
 /**
@@ -19,7 +19,7 @@ export const PVC_DATA_SINCE = "pulumi-microvm/data-since";
 export const PVC_ACCEPTED = "pulumi-microvm/accepted";
 /** Annotates a volume that was chosen for its PVC, and an accepted PVC: clients/generations.ts. */
 export const VOLUME_GENERATION = "pulumi-microvm/volume-generation";
-/** Annotates a volume that has gone to a PVC of another name. The value is the former claim. */
+/** Annotates a volume that has gone to a PVC of another name. The value is the former PVC. */
 export const MOVED_FROM = "pulumi-microvm/moved-from";
 /** Annotates a volume that was given back, and a PVC whose `volumeName` we have set. */
 export const REATTACHED = "pulumi-microvm/reattached";

@@ -24,12 +24,12 @@ export async function observePvcBackups(
   gaps: UnreadPart[],
   now: number,
 ): Promise<PvcBackups> {
-  const [snapshots, claims, volumes] = await Promise.all([
+  const [snapshots, pvcs, volumes] = await Promise.all([
     listSnapshots(context).catch((error: unknown) => void gaps.push(describeUnreadBucket(error))),
     listPvcs(objects),
     listPersistentVolumes(objects),
   ]);
-  return judgePvcBackups({ settings, claims, volumes, snapshots }, now);
+  return judgePvcBackups({ settings, pvcs, volumes, snapshots }, now);
 }
 
 async function listSnapshots(context: ReadContext): Promise<StoredSnapshot[]> {

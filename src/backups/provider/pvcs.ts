@@ -26,7 +26,7 @@ interface BackupWork {
 
 /** What one worker has done. Without an error, each of its PVCs has an outcome. */
 export interface WorkerBackups {
-  claims: string[];
+  pvcs: string[];
   outcomes: PvcOutcome[];
   error?: ProviderError;
 }
@@ -34,7 +34,7 @@ export interface WorkerBackups {
 /** Backs up all PVCs of each namespace with a selected one. Undefined without a bucket. */
 export async function backUpPvcs(
   work: BackupWork,
-  select: (claim: { metadata: PvcName }) => boolean,
+  select: (pvc: { metadata: PvcName }) => boolean,
 ): Promise<WorkerBackups[] | undefined> {
   const settings = await readBackupSettings(work.objects);
   if (settings === undefined) return undefined;
@@ -43,42 +43,42 @@ export async function backUpPvcs(
     placePvcs(work.objects, settings),
     listOwedData(work.objects),
   ]);
-  const selected = placed.map(({ claim }) => claim).filter(select);
+  const selected = placed.map(({ pvc }) => pvc).filter(select);
   const namespaces = new Set(selected.map(({ metadata }) => metadata.namespace));
   const refused = owed
     .filter(({ claim }) => namespaces.has(claim.namespace) || select({ metadata: claim }))
-    .map(refuseOwedClaim);
-  for (const { claim, node } of placed) {
-    if (!namespaces.has(claim.metadata.namespace)) continue;
-    const title = pvcTitle(claim.metadata);
-    if (claim.spec.volumeMode !== "Block") getOrCreate(byNode, node, () => []).push(title);
-    else if (selected.includes(claim)) refused.push(refuseBlockClaim(title));
+    .map(refuseOwedPvc);
+  for (const { pvc, node } of placed) {
+    if (!namespaces.has(pvc.metadata.namespace)) continue;
+    const title = pvcTitle(pvc.metadata);
+    if (pvc.spec.volumeMode !== "Block") getOrCreate(byNode, node, () => []).push(title);
+    else if (selected.includes(pvc)) refused.push(refuseBlockPvc(title));
   }
   const run = { key: randomUUID(), time: new Date().toISOString() };
   const tried = await Promise.all(
-    [...byNode].map(([node, claims]) => backUpOn(work, node, claims, run)),
+    [...byNode].map(([node, pvcs]) => backUpOn(work, node, pvcs, run)),
   );
   return [...tried, ...refused];
 }
 
-function refuseOwedClaim(owed: OwedData): WorkerBackups {
+function refuseOwedPvc(owed: OwedData): WorkerBackups {
   const remedy = `To bring it: ${continueOwedDataCommand(owed)}`;
   const error = new ProviderError("input", "it waits for its data", remedy);
-  return { claims: [pvcTitle(owed.claim)], outcomes: [], error };
+  return { pvcs: [pvcTitle(owed.claim)], outcomes: [], error };
 }
 
-function refuseBlockClaim(claim: string): WorkerBackups {
+function refuseBlockPvc(pvc: string): WorkerBackups {
   const remedy =
     "Let its app write a dump to another PVC, and give this one the annotation " +
     `${BACKUP_ANNOTATION}: "false".`;
   const error = new ProviderError("input", "it has volumeMode: Block, and so no files", remedy);
-  return { claims: [claim], outcomes: [], error };
+  return { pvcs: [pvc], outcomes: [], error };
 }
 
 async function backUpOn(
   { agents, call }: BackupWork,
   node: string | undefined,
-  claims: string[],
+  pvcs: string[],
   run: BackupRunRequest,
 ): Promise<WorkerBackups> {
   const remedy = `For the cause: ${ownCommand("status")}`;
@@ -88,17 +88,17 @@ async function backUpOn(
       "no ready worker is known to have the volume",
       remedy,
     );
-    return { claims, outcomes: [], error };
+    return { pvcs, outcomes: [], error };
   }
   try {
-    const request = { task: "backup", claims, run } as const;
+    const request = { task: "backup", claims: pvcs, run } as const;
     const outcomes = await askBackupAgent(agents, request, pvcOutcome.array(), node);
-    const isDone = (claim: string): boolean => outcomes.some((one) => one.claim === claim);
-    if (claims.every(isDone)) return { claims, outcomes };
+    const isDone = (pvc: string): boolean => outcomes.some((one) => one.claim === pvc);
+    if (pvcs.every(isDone)) return { pvcs, outcomes };
     const what = `the PVC has left ${node}, or has got another volume meanwhile`;
-    return { claims, outcomes, error: new ProviderError("operation", what, "Repeat the command.") };
+    return { pvcs, outcomes, error: new ProviderError("operation", what, "Repeat the command.") };
   } catch (error) {
     if (call.signal.aborted || !(error instanceof ProviderError)) throw error;
-    return { claims, outcomes: [], error };
+    return { pvcs, outcomes: [], error };
   }
 }

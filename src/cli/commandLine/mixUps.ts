@@ -1,4 +1,4 @@
-/** Names the right command if a command for the cluster gets a claim, or the reverse. */
+/** Names the right command if a command for the cluster gets a PVC, or the reverse. */
 import { existsSync } from "node:fs";
 import { shellWord } from "../../base/shell";
 import { ownCommand } from "../../contract/commands";
@@ -8,12 +8,12 @@ import { parsePvcArgument } from "../../pvcs/cli";
 /** Its output is a command line after `pulumi-microvm`. */
 type Counterpart = (operand: string) => string;
 
-const FOR_CLAIM = new Map<string, Counterpart>([
-  ["backup", (claim) => `pvc backup ${claim}`],
-  ["backup list", (claim) => `pvc list ${claim}`],
+const FOR_PVC = new Map<string, Counterpart>([
+  ["backup", (pvc) => `pvc backup ${pvc}`],
+  ["backup list", (pvc) => `pvc list ${pvc}`],
   ["backup verify", () => "pvc check"],
-  ["backup restore", (claim) => `pvc restore ${claim}`],
-  ["restore", (claim) => `pvc restore ${claim}`],
+  ["backup restore", (pvc) => `pvc restore ${pvc}`],
+  ["restore", (pvc) => `pvc restore ${pvc}`],
 ]);
 
 const FOR_FILE = new Map<string, Counterpart>([
@@ -23,7 +23,7 @@ const FOR_FILE = new Map<string, Counterpart>([
 ]);
 
 /**
- * `words`: all that follows the command. `backups/prod.age` is a valid name of both a claim and a
+ * `words`: all that follows the command. `backups/prod.age` is a valid name of both a PVC and a
  * file, so the options and the existence of the file decide.
  */
 export function findMixUp(command: string, words: readonly string[]): CliError | undefined {
@@ -33,20 +33,20 @@ export function findMixUp(command: string, words: readonly string[]): CliError |
   const operand = words.find((word, index) => !word.startsWith("-") && !isValue(index));
   if (operand === undefined) return undefined;
   const hasIdentity = words.some((word) => /^--identity(=|$)/.test(word));
-  const hasClaimForm = parsePvcArgument(operand) !== undefined;
+  const hasPvcForm = parsePvcArgument(operand) !== undefined;
   const isEncrypted = operand.endsWith(".age");
 
-  const forClaim = FOR_CLAIM.get(command);
-  if (forClaim && hasClaimForm && !isEncrypted && !existsSync(operand)) {
+  const forPvc = FOR_PVC.get(command);
+  if (forPvc && hasPvcForm && !isEncrypted && !existsSync(operand)) {
     return new CliError(
       `${command} is for the cluster, but ${operand} is no file, and looks like a PVC`,
       EXIT.usage,
-      `For the data of a PVC: ${ownCommand(forClaim(operand))}`,
+      `For the data of a PVC: ${ownCommand(forPvc(operand))}`,
     );
   }
   const forFile = FOR_FILE.get(command);
   if (forFile === undefined) return undefined;
-  const isFile = hasClaimForm
+  const isFile = hasPvcForm
     ? isEncrypted && (hasIdentity || existsSync(operand))
     : isEncrypted || hasIdentity;
   if (!isFile) return undefined;

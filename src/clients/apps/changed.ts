@@ -1,6 +1,6 @@
 /**
  * Finds what the apps of a commit still wait for. An app is a namespace here, because a changed
- * ConfigMap or claim can stop a workload that has not changed itself.
+ * ConfigMap or PVC can stop a workload that has not changed itself.
  */
 import { fluxTroubles } from "../flux/health";
 import type { Trouble } from "../flux/health";

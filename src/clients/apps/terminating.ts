@@ -74,16 +74,16 @@ export async function findTerminatingPvcs(
   if (deleted.length === 0) return [];
   // Without the pods, each of these PVCs counts.
   const pods = ((await listPods()) ?? []).map(parsePod);
-  const stuck = deleted.flatMap((claim) => {
-    const name = pvcTitle(claim.metadata);
-    const owner = claim.metadata.ownerReferences.find(({ controller }) => controller === true)?.uid;
+  const stuck = deleted.flatMap((pvc) => {
+    const name = pvcTitle(pvc.metadata);
+    const owner = pvc.metadata.ownerReferences.find(({ controller }) => controller === true)?.uid;
     const holders = pods.filter((pod) => holdsPvc(pod, { name, owner }));
     const areEnding = holders.length > 0 && holders.every(({ isTerminating }) => isTerminating);
-    const isGoing = areEnding && !isOverdue(claim, now);
+    const isGoing = areEnding && !isOverdue(pvc, now);
     if (isGoing) return [];
     return {
       claim: name,
-      hasVolume: claim.spec.volumeName !== "",
+      hasVolume: pvc.spec.volumeName !== "",
       pods: holders.map((pod) => pod.name),
     };
   });

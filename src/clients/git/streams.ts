@@ -29,7 +29,7 @@ const serviceSchema = z.looseObject({
   }),
 });
 
-const claim = z.looseObject({ claimName: z.string() });
+const pvc = z.looseObject({ claimName: z.string() });
 const podSchema = z.looseObject({
   spec: z.looseObject({
     containers: z
@@ -41,7 +41,7 @@ const podSchema = z.looseObject({
         }),
       )
       .default([]),
-    volumes: z.array(z.looseObject({ persistentVolumeClaim: claim.optional() })).default([]),
+    volumes: z.array(z.looseObject({ persistentVolumeClaim: pvc.optional() })).default([]),
   }),
 });
 
@@ -81,7 +81,7 @@ export class ServicePortForwarder implements TcpStreamOpener {
       labels.every(([key, value]) => metadata.labels[key] === value),
     );
     const ready = pods.find(isReady);
-    if (ready === undefined) throw this.absent("none of its pods is ready", claimHint(pods));
+    if (ready === undefined) throw this.absent("none of its pods is ready", pvcHint(pods));
     const exposed = ports.find((one) => one.port === port)?.targetPort ?? port;
     return { namespace, pod: ready.metadata.name, port: numberOf(exposed, ready, port) };
   }
@@ -100,10 +100,10 @@ const isReady = (pod: KubeObject): boolean =>
   pod.metadata["deletionTimestamp"] === undefined && isConditionTrue(pod, "Ready");
 
 /**
- * The remedy for a lost volume. The volume is on one node. If it is lost, its claim remains, and
+ * The remedy for a lost volume. The volume is on one node. If it is lost, its PVC remains, and
  * the pod cannot start.
  */
-function claimHint(pods: readonly KubeObject[]): string {
+function pvcHint(pods: readonly KubeObject[]): string {
   const volumes = pods.flatMap((pod) => podSchema.parse(pod).spec.volumes);
   const name = volumes.find((one) => one.persistentVolumeClaim)?.persistentVolumeClaim?.claimName;
   return name === undefined

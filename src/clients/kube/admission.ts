@@ -93,13 +93,13 @@ export async function askForReplacement(
 function fromTemplate({ kind }: PodOwner, controller: KubeObject, old: PodTemplate): PodTemplate {
   const { template, volumeClaimTemplates } = ownerSpec.parse(controller.spec);
   if (kind !== "StatefulSet") return template;
-  const isClaim = ({ name }: { name: string }): boolean =>
+  const isPvc = ({ name }: { name: string }): boolean =>
     volumeClaimTemplates.some(({ metadata }) => metadata.name === name);
   const added = Object.entries(old.metadata.labels).filter(([key]) => IDENTITY_LABEL.test(key));
   const labels = { ...template.metadata.labels, ...Object.fromEntries(added) };
   const volumes = [
-    ...old.spec.volumes.filter(isClaim),
-    ...template.spec.volumes.filter((volume) => !isClaim(volume)),
+    ...old.spec.volumes.filter(isPvc),
+    ...template.spec.volumes.filter((volume) => !isPvc(volume)),
   ];
   const { hostname, subdomain } = old.spec;
   return {

@@ -215,9 +215,9 @@ export interface Pod {
   /** Absent: it is not scheduled. */
   node?: string;
   /** The names of its PVCs. This field and the next four are absent if it has none. */
-  claims?: string[];
+  pvcs?: string[];
   /** The PVCs of its generic ephemeral volumes, until the kubelet is done with the pod. */
-  ephemeralClaims?: string[];
+  ephemeralPvcs?: string[];
   nodeSelector?: KubeLabels;
   /** The required terms. A node must meet one of them. */
   nodeAffinity?: z.infer<typeof nodeTerm>[];
@@ -304,9 +304,9 @@ const pod = some({
 export function parsePod(object: unknown): Pod {
   const { metadata, spec, status } = pod.parse(object);
   const owner = metadata?.ownerReferences?.find(({ controller }) => controller === true);
-  const claims = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
+  const pvcs = (spec?.volumes ?? []).flatMap((one) => one.persistentVolumeClaim?.claimName ?? []);
   const isShutDown = metadata?.deletionGracePeriodSeconds === 0;
-  const ephemeralClaims = (spec?.volumes ?? [])
+  const ephemeralPvcs = (spec?.volumes ?? [])
     .filter(({ ephemeral }) => ephemeral !== undefined && !isShutDown)
     .map(({ name }) => `${metadata?.name ?? ""}-${name}`);
   const nodeAffinity = spec?.affinity?.nodeAffinity?.[REQUIRED]?.nodeSelectorTerms;
@@ -334,8 +334,8 @@ export function parsePod(object: unknown): Pod {
     ...(status?.phase === "Pending" && { isPending: true }),
     ...(owner !== undefined && { owner: ownerOf(owner) }),
     ...(spec?.nodeName !== undefined && { node: spec.nodeName }),
-    ...(claims.length > 0 && { claims }),
-    ...(ephemeralClaims.length > 0 && { ephemeralClaims }),
+    ...(pvcs.length > 0 && { pvcs }),
+    ...(ephemeralPvcs.length > 0 && { ephemeralPvcs }),
     ...(spec?.nodeSelector !== undefined && { nodeSelector: spec.nodeSelector }),
     ...(nodeAffinity !== undefined && { nodeAffinity }),
     ...(antiAffinity !== undefined && { antiAffinity }),

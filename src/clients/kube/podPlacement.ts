@@ -81,12 +81,12 @@ function findObstacle(
 }
 
 function reachesVolumes(
-  { namespace, claims = [] }: Pod,
+  { namespace, pvcs = [] }: Pod,
   labels: KubeLabels,
   volumes: readonly PersistentVolume[],
 ): boolean {
   const isOwn = ({ spec: { claimRef }, status }: PersistentVolume): boolean =>
-    status.phase === "Bound" && claimRef.namespace === namespace && claims.includes(claimRef.name);
+    status.phase === "Bound" && claimRef.namespace === namespace && pvcs.includes(claimRef.name);
   const affinities = volumes.filter(isOwn).flatMap(({ spec }) => spec.nodeAffinity ?? []);
   return affinities.every((affinity) => allowsNode(affinity, labels));
 }

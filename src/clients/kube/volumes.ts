@@ -56,7 +56,7 @@ const volume = z.object({
   metadata,
   spec: z.object({
     capacity: storage,
-    /** Without a UID, the volume is reserved for the next claim of that name. */
+    /** Without a UID, the volume is reserved for the next PVC of that name. */
     claimRef: z.object({ namespace: text, name: text, uid: text }).prefault({}),
     csi: z
       .object({ driver: text, volumeAttributes: z.record(z.string(), z.string()).optional() })
@@ -72,12 +72,12 @@ const volume = z.object({
 });
 export type PersistentVolume = z.infer<typeof volume>;
 
-const claim = z.object({
+const pvc = z.object({
   metadata,
   spec: z.looseObject({ volumeName: text, volumeMode: text }),
   status: z.object({ phase: text }).prefault({}),
 });
-export type KubePvc = z.infer<typeof claim>;
+export type KubePvc = z.infer<typeof pvc>;
 
 export interface PvcName {
   namespace: string;
@@ -108,8 +108,8 @@ export function parsePersistentVolumeList(json: string): PersistentVolume[] {
 }
 
 export async function listPvcs(objects: ObjectApi): Promise<KubePvc[]> {
-  const claims = await objects.list("/api/v1/persistentvolumeclaims", ONE_PAGE);
-  return claims.map((one) => claim.parse(one));
+  const pvcs = await objects.list("/api/v1/persistentvolumeclaims", ONE_PAGE);
+  return pvcs.map((one) => pvc.parse(one));
 }
 
 /** The PVCs that have a volume, and are being deleted. A volume counts as erased unless seen. */
@@ -137,7 +137,7 @@ export async function getPersistentVolume(
 
 export async function getPvc(objects: ObjectApi, name: PvcName): Promise<KubePvc | undefined> {
   const found = await objects.get(pvcApiPath(name));
-  return found && claim.parse(found);
+  return found && pvc.parse(found);
 }
 
 /** Applies a JSON merge patch. */
@@ -166,7 +166,7 @@ export const isVolumeBound = ({ status }: PersistentVolume): boolean => status.p
 export const isVolumeReleased = ({ spec, status }: PersistentVolume): boolean =>
   status.phase === "Released" && spec.claimRef.uid !== "";
 
-/** Whether it waits for the next claim with the name in its `claimRef`. */
+/** Whether it waits for the next PVC with the name in its `claimRef`. */
 export const isPvReserved = ({ spec: { claimRef } }: PersistentVolume): boolean =>
   claimRef.name !== "" && claimRef.uid === "";
 
@@ -176,7 +176,7 @@ export const lifetimeOfPvc = ({ metadata, spec }: KubePvc): PvcLifetime => ({
 });
 
 /** Whether the PVC ends with its pod or its job, as that of a generic ephemeral volume. */
-export const isScratchPvc = (claim: KubePvc): boolean => isScratchData(lifetimeOfPvc(claim));
+export const isScratchPvc = (pvc: KubePvc): boolean => isScratchData(lifetimeOfPvc(pvc));
 
 const withPvcs = z.object({
   volumes: z

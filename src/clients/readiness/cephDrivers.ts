@@ -1,6 +1,6 @@
 /**
  * The gate of Ceph's CSI drivers. An operator starts their pods, so no Helm release lists them, and
- * a CephCluster is Ready without them. A claim needs both plugins of its class's driver:
+ * a CephCluster is Ready without them. A PVC needs both plugins of its class's driver:
  *
  *     who starts them                 controller plugin              node plugin
  *     ceph-csi-operator, for a Driver DRIVER-ctrlplugin              DRIVER-nodeplugin

@@ -1,4 +1,4 @@
-/** Finds out why workloads are not ready, from their pods, events, claims and conditions. */
+/** Finds out why workloads are not ready, from their pods, events, PVCs and conditions. */
 import { z } from "zod";
 import { isConditionTrue, statusConditions } from "../kube/objectClient";
 import type { KubeObject, ObjectApi, StatusCondition } from "../kube/objectClient";
@@ -39,7 +39,7 @@ const pod = z.object({
     .prefault({}),
 });
 
-const claimSchema = z.object({
+const pvcSchema = z.object({
   spec: z.object({ volumeName: z.string().default("") }).prefault({}),
   status: z.object({ phase: z.string().default("Pending") }).prefault({}),
 });
@@ -78,7 +78,7 @@ export function mainCauseOfPod(object: KubeObject, warnings: readonly KubeObject
     .filter(({ ready, state: now }) => ready !== true && (now.waiting ?? now.terminated))
     .filter(({ state: now }) => !STARTING.includes(now.waiting?.reason ?? ""));
   const [cause = status.phase === "Running" ? "it runs, but is not ready" : "it is starting"] = [
-    ...(isConditionTrue(object, "PodScheduled") ? [] : warningsAboutClaims(object, warnings)),
+    ...(isConditionTrue(object, "PodScheduled") ? [] : warningsAboutPvcs(object, warnings)),
     ...schedulingFaults(object),
     ...failing.map((one) => `container ${one.name}: ${wordsOf(one).join("; ")}`),
     ...warningsAbout(object, warnings),
@@ -97,17 +97,15 @@ function warningsAbout({ metadata }: KubeObject, warnings: readonly KubeObject[]
   return latestEvents(all.filter(({ involvedObject }) => involvedObject["uid"] === metadata.uid));
 }
 
-/** The scheduler only says that a claim is not bound. The claim's events say why. */
-function warningsAboutClaims(object: KubeObject, warnings: readonly KubeObject[]): string[] {
+/** The scheduler only says that a PVC is not bound. The PVC's events say why. */
+function warningsAboutPvcs(object: KubeObject, warnings: readonly KubeObject[]): string[] {
   const all = warnings.map((one) => event.parse(one));
-  return mountedPvcs(object).flatMap((claim) => {
+  return mountedPvcs(object).flatMap((pvc) => {
     const own = all.filter(
       ({ involvedObject: { kind, namespace, name } }) =>
-        kind === "PersistentVolumeClaim" &&
-        namespace === object.metadata.namespace &&
-        name === claim,
+        kind === "PersistentVolumeClaim" && namespace === object.metadata.namespace && name === pvc,
     );
-    return latestEvents(own).map((text) => `PVC ${claim}: ${text}`);
+    return latestEvents(own).map((text) => `PVC ${pvc}: ${text}`);
   });
 }
 
@@ -139,7 +137,7 @@ async function reasonsOfPods(objects: ObjectApi, pods: Pods): Promise<string[]> 
 async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<string[]> {
   const { name, namespace } = object.metadata;
   const { status } = pod.parse(object);
-  const claims = mountedPvcs(object);
+  const pvcs = mountedPvcs(object);
   const of = `pod ${namespace}/${name}`;
   return [
     ...schedulingFaults(object).map((fault) => `${of}: ${fault}`),
@@ -147,7 +145,7 @@ async function reasonsOfPod(objects: ObjectApi, object: KubeObject): Promise<str
       wordsOf(one).map((words) => `${of}: container ${one.name}: ${words}`),
     ),
     ...(await eventsOf(objects, object, of, "Warning")),
-    ...(await Promise.all(claims.map((claim) => reasonsOfClaim(objects, namespace, claim)))).flat(),
+    ...(await Promise.all(pvcs.map((pvc) => reasonsOfPvc(objects, namespace, pvc)))).flat(),
   ];
 }
 
@@ -160,15 +158,15 @@ function wordsOf({ state: now, lastState }: z.infer<typeof container>): string[]
   ];
 }
 
-async function reasonsOfClaim(api: ObjectApi, namespace: string, name: string): Promise<string[]> {
+async function reasonsOfPvc(api: ObjectApi, namespace: string, name: string): Promise<string[]> {
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${name}`;
-  const claim = await api.get(path);
+  const pvc = await api.get(path);
   const of = `PVC ${namespace}/${name}`;
-  if (claim === undefined) return [`${of}: it does not exist`];
-  const { status, spec } = claimSchema.parse(claim);
+  if (pvc === undefined) return [`${of}: it does not exist`];
+  const { status, spec } = pvcSchema.parse(pvc);
   // If a volume is lost or on another node, its pod cannot start.
   if (status.phase === "Bound") return [`${of}: Bound to ${spec.volumeName}`];
-  return [`${of}: ${status.phase}`, ...(await eventsOf(api, claim, of))];
+  return [`${of}: ${status.phase}`, ...(await eventsOf(api, pvc, of))];
 }
 
 async function reasonsOfObject(objects: ObjectApi, object: KubeObject): Promise<string[]> {

@@ -175,27 +175,27 @@ function requireUsable({ isSigned, hash }: CommentMarker, place: string): void {
 }
 
 function differenceText(reviewed: Reviewed, now: PlanHash, { model }: Reported): string {
-  const claims = new Map(
+  const pvcs = new Map(
     (model.claimLosses ?? []).map((one) => [pvcEntryKey(one), `the loss of the PVC ${one.name}`]),
   );
-  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged, ...claims.keys()];
-  const { added, changed, removed, unnamed, unnamedClaims } = diffReviewedPlan(
+  const urns = [...model.changes.map(({ urn }) => urn), ...model.unchanged, ...pvcs.keys()];
+  const { added, changed, removed, unnamed, unnamedPvcs } = diffReviewedPlan(
     reviewed.entries,
     now,
     urns,
   );
   const list = (what: string, names: string[]): string[] =>
-    names.map((urn) => `  ${what}: ${claims.get(urn) ?? urnLabel(urn)}`);
+    names.map((urn) => `  ${what}: ${pvcs.get(urn) ?? urnLabel(urn)}`);
   const gone =
     `  no longer planned: ${unnamed} of the changes in the comment, for resources that are now ` +
     "neither in the site nor in the state";
-  const spared = `the loss of ${plural(unnamedClaims, "PVC")} that the comment names`;
+  const spared = `the loss of ${plural(unnamedPvcs, "PVC")} that the comment names`;
   const details = [
     ...list("not reviewed", added),
     ...list("changed since", changed),
     ...list("no longer planned", removed),
     ...(unnamed === 0 ? [] : [gone]),
-    ...(unnamedClaims === 0 ? [] : [`  no longer planned: ${spared}`]),
+    ...(unnamedPvcs === 0 ? [] : [`  no longer planned: ${spared}`]),
   ];
   return [
     `The plan differs from the one of ${reviewed.place}: nothing was changed.`,

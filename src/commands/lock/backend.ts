@@ -1,6 +1,7 @@
 /**
- * Runs `pulumi` on the stacks of copies. A copy is a temporary instance of a site, such as the
- * stack `dev-2` of the base stack `dev`. Tags of stacks store the leases and locks.
+ * Runs `pulumi` on the stacks of temporary clusters. A temporary cluster is a short-lived instance
+ * of a site, such as the stack `dev-2` of the base stack `dev`. Tags of stacks store the leases and
+ * locks.
  *
  * Stacks are created and removed from a private project directory: in the checkout, `stack init`
  * would write a file, and `stack rm` would unselect the user's stack.
@@ -245,9 +246,9 @@ export class TaggedStackBackend {
   }
 
   /**
-   * Lets `work` run the engine for a copy in the checkout, with the configuration of the base
-   * stack. It retries while the stack is locked, and then throws Locked. `work` returns its result,
-   * and the engine's stderr after a failure.
+   * Lets `work` run the engine for a temporary cluster in the checkout, with the configuration of
+   * the base stack. It retries while the stack is locked, and then throws Locked. `work` returns
+   * its result, and the engine's stderr after a failure.
    */
   withEngine<T>(
     stack: string,
@@ -310,8 +311,9 @@ export class TaggedStackBackend {
   }
 
   /**
-   * Writes the base stack's settings as those of `stack` into the private directory, so that a copy
-   * shares its configuration and secrets. Returns that file and the secrets provider.
+   * Writes the base stack's settings as those of `stack` into the private directory, so that a
+   * temporary cluster shares its configuration and secrets. Returns that file and the secrets
+   * provider.
    */
   private configure(stack: string): { file: string; provider: string } {
     const shown = shownPath(this.settings);

@@ -2,9 +2,9 @@
  * `--recover-lock` of `apply` and `destroy`: a killed job does not block the next one. Gitea's
  * runner cancels a job with SIGKILL, and GitHub's after ten seconds, so Pulumi's lock stays.
  *
- * The command works under the lock with a heartbeat that copies use (lock.ts), and records its
- * `pulumi` process there. The next command takes that lock over once the heartbeat is silent. It
- * then removes Pulumi's lock, if it is that of the recorded process.
+ * The command works under the lock with a heartbeat that temporary clusters use (lock.ts), and
+ * records its `pulumi` process there. The next command takes that lock over once the heartbeat is
+ * silent. It then removes Pulumi's lock, if it is that of the recorded process.
  */
 import { hostname } from "node:os";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -21,7 +21,7 @@ export interface JobLockFlags extends StackFlags {
   recoverLock?: boolean;
 }
 
-/** All jobs of a stack have the same holder. A copy cannot have it, because it is empty. */
+/** All jobs of a stack have the same holder. It is empty, so no lease can have it. */
 const HOLDER = "";
 
 /** Runs the work, with `--recover-lock` under the lock. Throws Locked if another run works. */

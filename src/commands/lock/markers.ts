@@ -1,6 +1,6 @@
 /**
  * The names of the empty Pulumi stacks that form a lock (lock.ts), and how others see that its
- * command has ended. Each holder of a copy of the site, such as a pull request, has one lock.
+ * command has ended. Each holder of a temporary cluster, such as a pull request, has one lock.
  *
  *   dev.lock.HASH     the lock. HASH stands for the holder
  *   dev.run.HASH.ID   the marker of one command, with its heartbeat

@@ -62,7 +62,7 @@ export async function restartCommand(
     terminal.print(restartPlanText(plan, flags.stack));
     if (flags.yes) refuseUnaskedLosses(plan);
     else {
-      const remedy = plan.claimLosses.length === 0 ? "Pass --yes." : LOSS_REMEDY;
+      const remedy = plan.pvcLosses.length === 0 ? "Pass --yes." : LOSS_REMEDY;
       if (!(await askYesNo(restartQuestion(plan, flags.stack), remedy, false))) {
         terminal.note("Nothing was changed.");
         return EXIT.notReviewed;
@@ -98,7 +98,7 @@ function describeEnding(plan: RestartPlan, before: Baseline): Ending {
     planned: {
       // The apps of a member that was off were not ready before.
       changed: startsMember ? "unknown" : undefined,
-      isClaimChangePlanned: (claim) => plan.claimLosses.some(({ name }) => name === claim),
+      isPvcChangePlanned: (pvc) => plan.pvcLosses.some(({ name }) => name === pvc),
     },
   };
 }
@@ -152,28 +152,25 @@ function asBlocked(error: unknown): never {
 const namesIn = ({ stages }: RestartPlan): string[] => stages.flat().map(({ name }) => name);
 
 /** A restart changes no site, so nobody who passes --yes expects a loss. */
-function refuseUnaskedLosses({ claimLosses }: RestartPlan): void {
-  if (claimLosses.length === 0) return;
-  const what = `--yes does not accept the loss of ${list(claimLosses.map(({ name }) => name))}`;
+function refuseUnaskedLosses({ pvcLosses }: RestartPlan): void {
+  if (pvcLosses.length === 0) return;
+  const what = `--yes does not accept the loss of ${list(pvcLosses.map(({ name }) => name))}`;
   throw new CliError(`${what}; nothing was changed`, EXIT.notReviewed, LOSS_REMEDY);
 }
 
 function restartQuestion(plan: RestartPlan, stack: string): string {
-  const lost = plan.claimLosses.map(({ name }) => name);
+  const lost = plan.pvcLosses.map(({ name }) => name);
   const loss = lost.length === 0 ? "" : `, and lose the data in ${list(lost)}`;
   return `Restart ${list(namesIn(plan))} in ${stack}${loss}?`;
 }
 
-function restartPlanText(
-  { stages, clusterLines, claimLosses }: RestartPlan,
-  stack: string,
-): string {
+function restartPlanText({ stages, clusterLines, pvcLosses }: RestartPlan, stack: string): string {
   const cluster = clusterLines.length === 0 ? [] : ["The cluster:", ...indented(clusterLines)];
   return [
     `In the stack ${stack}:`,
     ...indented(stages.flat().map(lineOfVm)),
     ...cluster,
-    ...claimLosses.flatMap((loss) => [
+    ...pvcLosses.flatMap((loss) => [
       `Data lost: ${describePvcLoss(loss)}`,
       `  ${keepDeletedPvcRemedy(loss.name)}`,
     ]),

@@ -93,7 +93,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     ...(notices.cluster !== undefined && { cluster: notices.cluster }),
     ...(unreachable.length > 0 && { unreachableServices: unreachable }),
     ...(notices.stoppedApps.length > 0 && { stoppedApps: notices.stoppedApps }),
-    ...(notices.claimLosses.length > 0 && { claimLosses: notices.claimLosses }),
+    ...(notices.pvcLosses.length > 0 && { claimLosses: notices.pvcLosses }),
     ...fluxField(notices),
     ...(losses.length > 0 && { losses }),
     ...uncoveredField(log.steps),
@@ -110,7 +110,7 @@ export function buildPreview(recording: PulumiRunOutput, key: string | undefined
     refusals: notices.refusals,
   };
   if (!isWhole) return { ...findings, state: "failed" };
-  const hash = planHash(log.steps, notices.flux, notices.claimLosses, questions);
+  const hash = planHash(log.steps, notices.flux, notices.pvcLosses, questions);
   return { ...findings, state: "whole", hash };
 }
 

@@ -41,7 +41,7 @@ export function findDrift(log: PulumiLog, isWhole: boolean): Drift[] {
     .sort((a, b) => (keyOf(a) < keyOf(b) ? -1 : 1));
 }
 
-/** A new claim is work for the next `up`, but nothing has gone wrong. */
+/** A new PVC is work for the next `up`, but nothing has gone wrong. */
 const canDrift = (step: EngineStep): boolean => !isResource(step, "VolumeRetention");
 
 /** The outputs that change when a VM boots a system that it had only installed, or switched to. */

@@ -48,7 +48,7 @@ export interface PlanHash {
 export function planHash(
   steps: readonly EngineStep[],
   flux: readonly Notice<"flux">[],
-  claims: readonly DeletedPvc[] = [],
+  pvcs: readonly DeletedPvc[] = [],
   questions: readonly Notice<"question">[] = [],
 ): PlanHash {
   const lines = steps
@@ -57,7 +57,7 @@ export function planHash(
       const words = questions.filter(({ urn }) => urn === step.urn).map(({ word }) => word);
       return what === undefined ? [] : [[step.urn, [what, ...words].join(" ")] as const];
     })
-    .concat(flux.flatMap(lossesOf), claims.map(lossOfClaim))
+    .concat(flux.flatMap(lossesOf), pvcs.map(lossOfPvc))
     .sort(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0));
   const text = lines.map(([urn, what]) => `${JSON.stringify(urn)} ${what}\n`).join("");
   return {
@@ -67,7 +67,7 @@ export function planHash(
 }
 
 /**
- * Covers the data that a push deletes or releases. The same commit can delete a claim that was made
+ * Covers the data that a push deletes or releases. The same commit can delete a PVC that was made
  * after the review, or whose volume would no longer stay. With another Git server, the merge causes
  * the deletion, which may be over before `apply` runs.
  */
@@ -82,12 +82,12 @@ function lossesOf({ urn, isPushed, losses, released = [] }: Notice<"flux">): [st
 export const pvcEntryKey = ({ uid }: DeletedPvc): string => `PVC ${uid}`;
 
 /** No step has these words, so they identify the entries of PVCs in a comment. */
-const CLAIM_FATES = { erased: "erases", released: "releases" };
+const PVC_FATES = { erased: "erases", released: "releases" };
 
 /** Somebody may delete a PVC after the review. */
-const lossOfClaim = (claim: DeletedPvc): [string, string] => [
-  pvcEntryKey(claim),
-  claim.isErased ? CLAIM_FATES.erased : CLAIM_FATES.released,
+const lossOfPvc = (pvc: DeletedPvc): [string, string] => [
+  pvcEntryKey(pvc),
+  pvc.isErased ? PVC_FATES.erased : PVC_FATES.released,
 ];
 
 /** Undefined if the hash does not cover the step: it changes nothing, or only repairs drift. */
@@ -134,7 +134,7 @@ interface PlanDifference {
   /** How many more were removed. Their URNs are unknown, because a comment has only hashes. */
   unnamed: number;
   /** How many losses of PVCs were removed. Their names are unknown too. */
-  unnamedClaims: number;
+  unnamedPvcs: number;
 }
 
 /** `urns`: those of the present plan, and the keys of its PVCs. */
@@ -148,16 +148,16 @@ export function diffReviewedPlan(
   const keys = Object.keys(now.entries);
   const removed = Object.keys(reviewed).filter((key) => now.entries[key] === undefined);
   const unknown = removed.filter((key) => !names.has(key));
-  const fates = Object.values(CLAIM_FATES).map(short);
-  const unnamedClaims = unknown.filter((key) => fates.includes(reviewed[key] ?? "")).length;
+  const fates = Object.values(PVC_FATES).map(short);
+  const unnamedPvcs = unknown.filter((key) => fates.includes(reviewed[key] ?? "")).length;
   return {
     added: named(keys.filter((key) => reviewed[key] === undefined)),
     changed: named(
       keys.filter((key) => reviewed[key] !== undefined && reviewed[key] !== now.entries[key]),
     ),
     removed: named(removed),
-    unnamed: unknown.length - unnamedClaims,
-    unnamedClaims,
+    unnamed: unknown.length - unnamedPvcs,
+    unnamedPvcs,
   };
 }
 

@@ -33,7 +33,7 @@ export interface PreviewModel {
   flux?: FluxPlan;
   /** What the loss of each hypervisor would cost. Absent unless the change makes that worse. */
   losses?: PlannedHostLoss[];
-  /** The claims whose volume the `up` retains. Absent if there are none. */
+  /** The PVCs whose volume the `up` retains. Absent if there are none. */
   uncoveredClaims?: string[];
   /** The VMs that the state lacks, and takes over. Absent if there are none. */
   takenOverVms?: string[];

@@ -20,7 +20,7 @@ export interface RunNotices {
   /** The announced Services. Empty unless a step takes a member down. */
   services: ServiceOutage[];
   stoppedApps: ServiceOutage[];
-  claimLosses: PvcLoss[];
+  pvcLosses: PvcLoss[];
   /** The last plan of each resource. A program with several sites can have several. */
   flux: readonly Notice<"flux">[];
   findings: ReadonlyMap<string, HostLeftoverKind>;
@@ -48,7 +48,7 @@ export function parseProviderNotices(text: string, reader: SecretHidingReader): 
     cluster: notices("cluster").map(planIn).at(-1),
     services: mergeOutages(outages.flatMap((one) => one.services)),
     stoppedApps: mergeOutages(outages.flatMap((one) => one.apps ?? [])),
-    claimLosses: distinctPvcLosses(notices("claimLoss").map(({ loss }) => loss)),
+    pvcLosses: distinctPvcLosses(notices("claimLoss").map(({ loss }) => loss)),
     flux: lastByUrn(notices("flux")),
     findings: new Map(notices("found").map(({ urn, found }) => [urn, found])),
     questions: lastByUrn(notices("question")),

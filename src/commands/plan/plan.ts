@@ -271,7 +271,7 @@ export function listKeptVolumes(steps: readonly EngineStep[]): string[] {
     .map(({ urn }) => urnLabel(urn));
 }
 
-/** The claims that the refresh has found with a volume that is not retained yet. */
+/** The PVCs that the refresh has found with a volume that is not retained yet. */
 export function uncoveredField(steps: readonly EngineStep[]): { uncoveredClaims?: string[] } {
   const uncoveredClaims = steps
     .filter((step) => isResource(step, "VolumeRetention") && step.op === "update")

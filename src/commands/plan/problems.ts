@@ -132,11 +132,11 @@ const hasStoppedApi = ({ steps }: PulumiLog): boolean =>
 export function collectPreviewWarnings(
   log: PulumiLog,
   problems: readonly PlanProblem[],
-  { claimLosses }: RunNotices,
+  { pvcLosses }: RunNotices,
 ): PlanProblem[] {
   const repeats = (text: string): boolean =>
     text.startsWith(NOT_READ) ||
-    claimLosses.some((loss) => text.startsWith(describePvcLoss(loss))) ||
+    pvcLosses.some((loss) => text.startsWith(describePvcLoss(loss))) ||
     (NO_API.test(text) && hasStoppedApi(log)) ||
     problems.some((problem) => text.startsWith(problem.text));
   const found = log.diagnostics

@@ -42,7 +42,7 @@ export async function readStackConfig(
 /** The value of a key, also of a secret one. Undefined if it is not set, or without the stack. */
 export async function readConfigValue(flags: StackFlags, key: string): Promise<string | undefined> {
   const config = await readStackConfig(flags).catch((error: unknown) => {
-    // A free copy has no stack, and neither has a clone without a backend.
+    // A free temporary cluster has no stack, and neither has a clone without a backend.
     const message = errorText(error);
     if (!isUnknownStack(message) && !PULUMI_NOT_LOGGED_IN.test(message)) throw error;
   });

@@ -69,8 +69,8 @@ export const readSiteQuietly = (terminal: Terminal, flags: StackFlags): Promise<
   loadSiteModel({ ...terminal, note: () => undefined }, flags);
 
 /**
- * Like `readSiteModel`, with the copies of the site. `isStrict`: refuses what a run refuses, and
- * also prints what only a host can confirm.
+ * Like `readSiteModel`, with the temporary clusters of the site. `isStrict`: refuses what a run
+ * refuses, and also prints what only a host can confirm.
  */
 export function readWholeSite(
   terminal: Terminal,

@@ -12,7 +12,7 @@ import { readBucketAccess } from "../../backups/commands/bucket";
 import { hostsConfig } from "./site";
 import { withOpenHosts } from "./stackHosts";
 
-/** A large claim takes days over a slow line. */
+/** A large PVC takes days over a slow line. */
 const WORK_SECONDS = 20 * 24 * 3600;
 const STEP_SECONDS = 1800;
 

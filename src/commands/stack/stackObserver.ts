@@ -194,7 +194,7 @@ export class StackObserver {
     return this.readFromApi(found, "the retained volumes", (api) => observeRetention(api, hasKey));
   }
 
-  /** Reads the workloads and the claims. `now`: the time by the clocks of the site. */
+  /** Reads the workloads and the PVCs. `now`: the time by the clocks of the site. */
   async observeApps(
     found: StackObservations,
     now: number,
@@ -237,7 +237,7 @@ export class StackObserver {
         isApiStopped(this) ? "the cluster is stopped" : "no member of the cluster is ready",
       );
     }
-    // After a destroy or the loss of the state, the images still have the cluster and its claims.
+    // After a destroy or the loss of the state, the images still have the cluster and its PVCs.
     const hasImages = hosts.some(({ orphans }) => orphans.length > 0);
     if (!hasImages || this.state.config.cluster === undefined) return undefined;
     return skip("the cluster is not in the state");

@@ -64,17 +64,17 @@ const unlessEmpty = <T>(rows: T[]): T[] | undefined => (rows.length > 0 ? rows :
 
 /** An unread list is empty here, and `unread` or `failedReads` says why. */
 function toAppsJson(apps: AppsStatus) {
-  const [unread] = listUnreadParts([apps.unready, apps.claims]);
+  const [unread] = listUnreadParts([apps.unready, apps.pvcs]);
   const failedReads = listUnreadParts(apps)
     .filter(({ skipped }) => skipped === undefined)
     .map(({ part, reason, vm }) => ({ part, reason, vm }));
   return {
     unready: knownRows(apps.unready),
-    claims: knownRows(apps.claims),
+    claims: knownRows(apps.pvcs),
     owed: unlessEmpty(
       knownRows(apps.owed).map(({ claim, source }) => ({ claim: pvcTitle(claim), source })),
     ),
-    terminatingClaims: unlessEmpty(knownRows(apps.terminatingClaims)),
+    terminatingClaims: unlessEmpty(knownRows(apps.terminatingPvcs)),
     terminating: unlessEmpty(apps.terminating.flatMap((one) => knownRows(one))),
     backups: knownValue(apps.backups),
     dailyCheck: knownValue(apps.dailyCheck),

@@ -71,13 +71,13 @@ export function statusText(
       SERVICE_COLUMNS,
       knownRows(services).map(serviceRow),
     ),
-    apps ? claimSection(apps, capped, now) : "",
+    apps ? pvcSection(apps, capped, now) : "",
     describeDailyCheck(knownValue(apps?.dailyCheck), now),
     ...(volumes ? volumeSections(volumes, apps, capped, advises, now) : []),
     showsOwnership ? titled("Ownership", OWNERSHIP_COLUMNS, Object.entries(ownership)) : "",
     lossTable(losses, unreadHypervisors(stack), titled),
     ...describeLostServices(losses),
-    describeLostPvcs(knownRows(apps?.claims)),
+    describeLostPvcs(knownRows(apps?.pvcs)),
     formatFindingsAndVerdict(findings, terminal),
   ];
   return sections.filter((section) => section !== "").join("\n\n");
@@ -100,11 +100,11 @@ function clusterText({ cluster, fluxRevisions }: ObservedStack): string {
   return lines.join("\n");
 }
 
-function claimSection(apps: AppsStatus, titled: Titled, now: number): string {
-  const claims = knownRows(apps.claims);
-  if (claims.length === 0) return "";
-  const rows = claims.map((one) => {
-    if (!knownValue(apps.backups) && knownRows(apps.excludedClaims).includes(one.claim)) {
+function pvcSection(apps: AppsStatus, titled: Titled, now: number): string {
+  const pvcs = knownRows(apps.pvcs);
+  if (pvcs.length === 0) return "";
+  const rows = pvcs.map((one) => {
+    if (!knownValue(apps.backups) && knownRows(apps.excludedPvcs).includes(one.claim)) {
       return [...pvcTableRow(one), "excluded"];
     }
     const age = backupAgeCell(knownValue(apps.backups)?.claims[one.claim], now);

@@ -12,7 +12,7 @@ const checkModes = z.object(perHostCheck(() => mode.default("require"))).meta({ 
 const verdict = z.enum(["ok", "failed", "off"]).meta({ id: "Verdict" });
 export type HostCheckResult = z.infer<typeof verdict>;
 
-/** In a state from before claims existed, while the host has no record. */
+/** In a state from before tenancies existed, while the host has no record. */
 export const OWNERSHIP_UNCLAIMED = "unclaimed";
 
 const erasure = z

@@ -37,7 +37,7 @@ const contentsOf = ({ wanted }: FluxDraft): ObjectContent[] =>
 /**
  * Names what in the new tree still needs an object that Flux deletes: the same object, an object in
  * the deleted namespace, a PVC of the deleted volume, or a workload that mounts the deleted
- * claim. Undefined if nothing does, so the deletion looks deliberate.
+ * PVC. Undefined if nothing does, so the deletion looks deliberate.
  */
 export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undefined> {
   // A Kustomization that stays may have lost its objects on purpose.
@@ -54,7 +54,7 @@ export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undef
   if (isKind(ref, PV_KIND)) return first((one) => textAt(one, "spec", "volumeName") === ref.name);
   if (!isKind(ref, PVC_KIND)) return undefined;
   for (const content of contentsOf(draft)) {
-    const isUser = await usesClaim(draft, content, ref);
+    const isUser = await usesPvc(draft, content, ref);
     if (isUser) return `${objectLabel(kubeKey(content.object))}, which mounts it`;
   }
   return undefined;
@@ -64,16 +64,16 @@ export async function needOf(draft: FluxDraft, ref: Ref): Promise<string | undef
  * Whether an object of the new tree mounts the PVC, so that deleting the PVC is an accident.
  * Charts are not rendered here, so a HelmRelease is judged by its values and by Helm's record.
  */
-async function usesClaim(draft: FluxDraft, content: ObjectContent, claim: Ref): Promise<boolean> {
+async function usesPvc(draft: FluxDraft, content: ObjectContent, pvc: Ref): Promise<boolean> {
   const { object } = content;
   const ref = kubeKey(object);
   if (!isKind(ref, HELM_RELEASE)) {
-    return ref.namespace === claim.namespace && mountsPvc(object, claim.name);
+    return ref.namespace === pvc.namespace && mountsPvc(object, pvc.name);
   }
-  if (isForOtherCluster(object) || releaseTarget(object).targetNamespace !== claim.namespace)
+  if (isForOtherCluster(object) || releaseTarget(object).targetNamespace !== pvc.namespace)
     return false;
   const next = { content, version: draft.versions.wanted };
-  if (valuesMountPvc(await nonSecretValues(next), claim.name)) return true;
+  if (valuesMountPvc(await nonSecretValues(next), pvc.name)) return true;
   // If Helm gets the same chart and values, its record tells what the release mounts.
   const label = draft.listed.get(idOf(ref)) ?? "";
   const before = draft.appliedBy(label)?.get(idOf(ref));
@@ -82,7 +82,7 @@ async function usesClaim(draft: FluxDraft, content: ObjectContent, claim: Ref): 
   if ((await helmReleaseChanges({ content: before, version }, next)).length > 0) return false;
   const running = await draft.live.find(ref, "whole");
   const manifests = (running && (await draft.live.manifestsOf(running))) ?? [];
-  return manifests.some((one) => mountsPvc(one, claim.name));
+  return manifests.some((one) => mountsPvc(one, pvc.name));
 }
 
 /**

@@ -300,7 +300,7 @@ async function finalize(draft: FluxDraft, label: string, cause: DeletionCause): 
   }
 }
 
-/** Records what Helm deletes when it uninstalls a release, which can include claims. */
+/** Records what Helm deletes when it uninstalls a release, which can include PVCs. */
 export async function forecastUninstall(
   draft: FluxDraft,
   release: JsonMap,
@@ -319,7 +319,7 @@ export async function forecastScaleDown(
 ): Promise<void> {
   if (!deletesPvcsWhenScaled(next)) return;
   const cause: DeletionCause = { by, within: [kubeKey(now)], how: "scales down" };
-  for (const claim of (await replicaPvcs(draft, now)).map(kubeKey)) {
-    if (!isPvcOfReplica(next, claim.name)) await cascade(draft, claim, cause);
+  for (const pvc of (await replicaPvcs(draft, now)).map(kubeKey)) {
+    if (!isPvcOfReplica(next, pvc.name)) await cascade(draft, pvc, cause);
   }
 }

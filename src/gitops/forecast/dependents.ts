@@ -103,8 +103,8 @@ export async function dataAtRiskInUpgrade(draft: FluxDraft, release: JsonMap): P
 
 /** The PVCs of the replicas of a StatefulSet, which scaling it down can delete. */
 export async function replicaPvcs({ live }: FluxDraft, statefulSet: JsonMap): Promise<JsonMap[]> {
-  return (await live.list(PVC_KIND, "metadata")).filter((claim) => {
-    const { namespace, name } = kubeKey(claim);
+  return (await live.list(PVC_KIND, "metadata")).filter((pvc) => {
+    const { namespace, name } = kubeKey(pvc);
     return namespace === kubeKey(statefulSet).namespace && isPvcOfReplica(statefulSet, name);
   });
 }
@@ -136,7 +136,7 @@ async function ownedBy(draft: FluxDraft, ref: Ref): Promise<JsonMap[]> {
 /**
  * Collects the owned objects through which a deletion can reach data. The API cannot list what an
  * object owns, so this starts at the relevant kinds and follows their owners upward. Throws if the
- * claims cannot be listed.
+ * PVCs cannot be listed.
  */
 async function chainsOfOwners(draft: FluxDraft): Promise<JsonMap[]> {
   const listOf = (kind: KubeKind): Promise<JsonMap[] | null> =>

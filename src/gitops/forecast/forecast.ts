@@ -124,7 +124,7 @@ export async function forecast(
   await forecastTerminatingPvcs(draft);
   await verifyEncryptedFiles(draft, candidates, reading);
   draft.warnings.push(...hintAtNewManifests(versions));
-  const owed = await readOwedClaims(live, reading);
+  const owed = await readOwedPvcs(live, reading);
   const renamed = await forecastRenames(draft, candidates, owed, reading.directory);
   const losses = await judgeLosses(draft, delivery);
   const mask = secretMask(draft);
@@ -159,11 +159,11 @@ export async function forecastWithoutCommit(
   isPushed: boolean,
 ): Promise<FluxForecast> {
   const plan = { isPushed, losses: [], kustomizations: [], unread: [] };
-  const { open } = await readOwedClaims(new LiveCluster(api ?? NO_CLUSTER), reading);
+  const { open } = await readOwedPvcs(new LiveCluster(api ?? NO_CLUSTER), reading);
   return { ...withRenames(plan, open, secretMaskOfTree(reading.tree)), warnings: [] };
 }
 
-async function readOwedClaims(live: LiveCluster, { tree }: FluxTreeReading): Promise<OwedPvcs> {
+async function readOwedPvcs(live: LiveCluster, { tree }: FluxTreeReading): Promise<OwedPvcs> {
   const records = await listOwedData(live.objects);
   return { records, open: await reviewOpenRenames(records, tree) };
 }

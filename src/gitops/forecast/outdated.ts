@@ -3,7 +3,7 @@
  *
  * An example: a commit renames the variable in `name: ${CLAIM:=data}`, and in the ConfigMap or the
  * spec that sets it. The Kustomization begins to build at once, before anything has changed these.
- * So it builds the name `data`, and prunes the real claim.
+ * So it builds the name `data`, and prunes the real PVC.
  *
  * To predict such a loss, the forecast builds the tree once more with the old inputs. That is the
  * interim version.

@@ -33,11 +33,11 @@ export const isBeingDeleted = (object: JsonMap | undefined): boolean =>
 export async function forecastTerminatingPvcs(draft: FluxDraft): Promise<void> {
   const touched = [...draft.touched.values(), ...releasesOfEachCommit(draft)];
   if (touched.length === 0) return;
-  for (const claim of await listHeldPvcs(draft)) {
-    const ref = kubeKey(claim);
+  for (const pvc of await listHeldPvcs(draft)) {
+    const ref = kubeKey(pvc);
     draft.warnings.push(
       `${objectLabel(ref)} is Terminating, and goes when its pod ends\n` +
-        `  ${keepDeletedPvcRemedy(labelOf(claim))}`,
+        `  ${keepDeletedPvcRemedy(labelOf(pvc))}`,
     );
     const change = await findChangeIn(draft, touched, ref.namespace);
     if (change === undefined || draft.losses.has(idOf(ref))) continue;
@@ -65,11 +65,11 @@ async function listHeldPvcs({ live }: FluxDraft): Promise<JsonMap[]> {
       throw new Error(`${name} cannot be read: ${errorText(error)}`, { cause: error });
     });
   const all = await read(PVC_KIND, "metadata", "the PVCs");
-  const deleted = all.filter((claim) => isBeingDeleted(claim) && !isEphemeralPvc(claim));
+  const deleted = all.filter((pvc) => isBeingDeleted(pvc) && !isEphemeralPvc(pvc));
   if (deleted.length === 0) return [];
   const pods = await read(POD_KIND, "whole", "the pods of Terminating PVCs");
   const staying = pods.map(parsePod).filter((pod) => !pod.isTerminating && !isHolderPod(pod));
-  return deleted.filter((claim) => staying.some((pod) => holdsPvc(pod, { name: labelOf(claim) })));
+  return deleted.filter((pvc) => staying.some((pod) => holdsPvc(pod, { name: labelOf(pvc) })));
 }
 
 /** Finds a changed object in the namespace, or a changed release that has objects there. */

@@ -12,16 +12,16 @@ import type { KubeKind } from "./inventory";
 
 export const STATEFUL_SET: KubeKind = { apiVersion: "apps/v1", kind: "StatefulSet" };
 
-export const pvcLifetime = (claim: JsonMap): PvcLifetime => ({
-  className: textAt(claim, "spec", "storageClassName"),
-  owners: listAt(claim, "metadata", "ownerReferences").map((owner) => ({
+export const pvcLifetime = (pvc: JsonMap): PvcLifetime => ({
+  className: textAt(pvc, "spec", "storageClassName"),
+  owners: listAt(pvc, "metadata", "ownerReferences").map((owner) => ({
     apiVersion: textAt(owner, "apiVersion"),
     kind: textAt(owner, "kind"),
   })),
 });
 
 /** Whether the data of the PVC ends with its pod or its job. */
-export const isEphemeralPvc = (claim: JsonMap): boolean => isScratchData(pvcLifetime(claim));
+export const isEphemeralPvc = (pvc: JsonMap): boolean => isScratchData(pvcLifetime(pvc));
 
 /** Whether the object is a StatefulSet that deletes the PVCs of the pods that it removes. */
 export const deletesPvcsWhenScaled = (object: JsonMap): boolean =>
@@ -44,22 +44,22 @@ export function listPvcsOfReplicas(statefulSet: JsonMap): string[] {
   });
 }
 
-export const isPvcOfReplica = (statefulSet: JsonMap, claim: string): boolean =>
-  listPvcsOfReplicas(statefulSet).includes(claim);
+export const isPvcOfReplica = (statefulSet: JsonMap, pvc: string): boolean =>
+  listPvcsOfReplicas(statefulSet).includes(pvc);
 
 /** Whether the pods of a workload, or of a custom resource with a template, mount the PVC. */
-export function mountsPvc(object: JsonMap, claim: string): boolean {
-  if (isKind(kubeKey(object), STATEFUL_SET) && isPvcOfReplica(object, claim)) return true;
-  return hasEntry(dig(object, "spec"), /^claimName$/, claim);
+export function mountsPvc(object: JsonMap, pvc: string): boolean {
+  if (isKind(kubeKey(object), STATEFUL_SET) && isPvcOfReplica(object, pvc)) return true;
+  return hasEntry(dig(object, "spec"), /^claimName$/, pvc);
 }
 
 /** Whether the values of a chart name the PVC, as `persistence.existingClaim` does. */
-export const valuesMountPvc = (values: JsonMap, claim: string): boolean =>
-  hasEntry(values, /(claim|claimName|existingPvc)$/i, claim);
+export const valuesMountPvc = (values: JsonMap, pvc: string): boolean =>
+  hasEntry(values, /(claim|claimName|existingPvc)$/i, pvc);
 
 /**
  * Whether a key that matches `key` has the value `text`, at any depth. This finds the name of a
- * claim without a schema. It skips sections with `enabled: false`, which mount nothing.
+ * PVC without a schema. It skips sections with `enabled: false`, which mount nothing.
  */
 function hasEntry(value: Json | undefined, key: RegExp, text: string): boolean {
   if (Array.isArray(value)) return value.some((item) => hasEntry(item, key, text));

@@ -40,10 +40,10 @@ export async function awaitAndCompare(
   const unapplied = await explainUnappliedChanges(api(), changes);
   const unready = await explainUnreadyApps(api(), apps);
   const ofApps = unready.map((one, index) => asFinding(one, apps[index]));
-  const ofClaims = before ? comparePvcs(before, after, planned) : [];
+  const ofPvcs = before ? comparePvcs(before, after, planned) : [];
   return {
     regressions: [
-      ...(await hideSecretNames(api(), ofClaims)),
+      ...(await hideSecretNames(api(), ofPvcs)),
       ...ofApps.filter(({ severity }) => severity === "fault"),
     ],
     notes: [

@@ -25,14 +25,13 @@ export interface PlannedEffects {
   /** Each finding fails the command, also an app that was not ready before. */
   requiresHealthySite?: boolean;
   /** Whether the plan has said this of the PVC NAMESPACE/NAME. */
-  isClaimChangePlanned?: (claim: string, change: PvcChange) => boolean;
+  isPvcChangePlanned?: (pvc: string, change: PvcChange) => boolean;
 }
 
 /** The effects of a command that gives volumes to PVCs. Their apps may have been down before. */
-export const planToAttach = (claims: readonly { claim: string }[]): PlannedEffects => ({
-  changed: claims.map(({ claim }) => `PersistentVolumeClaim ${claim}`),
-  isClaimChangePlanned: (one, change) =>
-    change === "replaced" && claims.some(({ claim }) => claim === one),
+export const planToAttach = (pvcs: readonly { pvc: string }[]): PlannedEffects => ({
+  changed: pvcs.map(({ pvc }) => `PersistentVolumeClaim ${pvc}`),
+  isPvcChangePlanned: (one, change) => change === "replaced" && pvcs.some(({ pvc }) => pvc === one),
 });
 
 export interface JudgedApp extends UnreadyApp {
@@ -83,24 +82,24 @@ const isManagedWorkload = ({ kind, metadata }: UnreadyApp["object"]): boolean =>
 
 /** A fault for each PVC that lacks the volume which it had, unless the plan has said so. */
 export function comparePvcs(
-  before: Pick<ClusterSnapshot, "claims">,
+  before: Pick<ClusterSnapshot, "pvcs">,
   after: ClusterSnapshot,
-  { isClaimChangePlanned }: PlannedEffects,
+  { isPvcChangePlanned }: PlannedEffects,
 ): RunFinding[] {
-  return [...before.claims].flatMap(([claim, volume]): RunFinding[] => {
-    const now = after.claims.get(claim);
+  return [...before.pvcs].flatMap(([pvc, volume]): RunFinding[] => {
+    const now = after.pvcs.get(pvc);
     const isFormer = ({ name, uid }: VolumeIdentity): boolean =>
       name === volume.name && uid === volume.uid;
     if (now !== undefined && isFormer(now)) return [];
-    if (isClaimChangePlanned?.(claim, now ? "replaced" : "deleted") === true) return [];
+    if (isPvcChangePlanned?.(pvc, now ? "replaced" : "deleted") === true) return [];
     const lack = now ? "has another volume than before" : "has no volume any more";
     const isKept = after.volumes.some(isFormer);
     const what =
-      `The PVC ${claim} ${lack}, which the plan did not say.\n` +
+      `The PVC ${pvc} ${lack}, which the plan did not say.\n` +
       `Its volume ${volume.name} ${isKept ? "still exists" : "is deleted"}.`;
     const remedy = isKept
       ? `To give it back: ${ownCommand(`reattach ${volume.name}`)}`
-      : `If it has a backup: ${ownCommand(`pvc restore ${claim}`)}`;
-    return [{ object: `data of ${claim}`, topic: "data", severity: "fault", what, remedy }];
+      : `If it has a backup: ${ownCommand(`pvc restore ${pvc}`)}`;
+    return [{ object: `data of ${pvc}`, topic: "data", severity: "fault", what, remedy }];
   });
 }

@@ -24,10 +24,10 @@ export function listPlannedRemovals({
   steps,
   flux,
   confirmedLosses = [],
-}: RunFacts): Required<Pick<PlannedEffects, "mayRemoveApps" | "isClaimChangePlanned">> {
+}: RunFacts): Required<Pick<PlannedEffects, "mayRemoveApps" | "isPvcChangePlanned">> {
   return {
     mayRemoveApps: flux !== undefined || steps.some(mayRemoveApp),
-    isClaimChangePlanned: (pvc) =>
+    isPvcChangePlanned: (pvc) =>
       isPvcInFluxPlan(flux, pvc) ||
       confirmedLosses.some(({ name }) => matchesMaskedText(name, pvc)) ||
       steps.some((step) => mayRenewGiteaPvc(step, pvc) || removesOwnerOfPvc(step, pvc)),
@@ -81,14 +81,14 @@ export function listObjectsOfFluxPlan(
 }
 
 /** Whether Flux deletes, releases or renames the PVC NAMESPACE/NAME. */
-function isPvcInFluxPlan(flux: FluxPlan | undefined, claim: string): boolean {
+function isPvcInFluxPlan(flux: FluxPlan | undefined, pvc: string): boolean {
   const deletions = (flux?.kustomizations ?? [])
     .flatMap((one) => one.changes)
     .filter(({ action }) => action === "delete");
   const named = [...(flux?.losses ?? []), ...(flux?.released ?? []), ...deletions];
   return (
-    named.some(({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${claim}`)) ||
-    (flux?.renamed ?? []).some(({ from }) => matchesMaskedText(from, claim))
+    named.some(({ object }) => matchesMaskedText(object, `PersistentVolumeClaim ${pvc}`)) ||
+    (flux?.renamed ?? []).some(({ from }) => matchesMaskedText(from, pvc))
   );
 }
 

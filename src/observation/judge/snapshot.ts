@@ -35,7 +35,7 @@ export interface ClusterSnapshot {
   unready: readonly UnreadyApp[];
   pods: readonly KubeObject[];
   /** The volume of each bound PVC, by NAMESPACE/NAME. */
-  claims: ReadonlyMap<string, VolumeIdentity>;
+  pvcs: ReadonlyMap<string, VolumeIdentity>;
   /** Also the released ones. */
   volumes: readonly VolumeIdentity[];
 }
@@ -44,7 +44,7 @@ export const EMPTY_SNAPSHOT: ClusterSnapshot = {
   ready: new Map(),
   unready: [],
   pods: [],
-  claims: new Map(),
+  pvcs: new Map(),
   volumes: [],
 };
 
@@ -82,7 +82,7 @@ export async function takeSnapshotOfApp(
 
 type Lists = [KubeObject[], KubeObject[], KubePvc[], PersistentVolume[]];
 
-export function buildSnapshot([workloads, pods, claims, volumes]: Lists): ClusterSnapshot {
+export function buildSnapshot([workloads, pods, pvcs, volumes]: Lists): ClusterSnapshot {
   const unready = selectUnreadyApps(workloads, pods);
   const ready = new Map(workloads.map((one) => [workloadTitle(one), one]));
   const serving = pods.filter((pod) => isConditionTrue(pod, "Ready") && isAppPod(pod));
@@ -94,13 +94,13 @@ export function buildSnapshot([workloads, pods, claims, volumes]: Lists): Cluste
   const identities = volumes.map(({ metadata: { name, uid } }) => ({ name, uid }));
   const byName = new Map(identities.map((one) => [one.name, one]));
   const bound = new Map<string, VolumeIdentity>();
-  for (const { metadata, spec } of claims.filter(isLasting)) {
+  for (const { metadata, spec } of pvcs.filter(isLasting)) {
     const volume = byName.get(spec.volumeName);
     if (volume !== undefined) bound.set(pvcTitle(metadata), volume);
   }
-  return { ready, unready, pods, claims: bound, volumes: identities };
+  return { ready, unready, pods, pvcs: bound, volumes: identities };
 }
 
 /** The PVC of an ephemeral volume ends with its pod, and an interim one with its restore. */
-const isLasting = (claim: KubePvc): boolean =>
-  !isScratchPvc(claim) && !(RESTORING_PVC in claim.metadata.annotations);
+const isLasting = (pvc: KubePvc): boolean =>
+  !isScratchPvc(pvc) && !(RESTORING_PVC in pvc.metadata.annotations);

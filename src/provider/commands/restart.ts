@@ -61,7 +61,7 @@ export interface RestartPlan {
   /** The steps of the cluster, and the Services that they interrupt. */
   clusterLines: string[];
   /** The PVCs that are being deleted, and go when a restart ends their pod. */
-  claimLosses: PvcLoss[];
+  pvcLosses: PvcLoss[];
 }
 
 /** Reads the VMs and the cluster, and throws if one of the restarts is not allowed. */
@@ -74,13 +74,13 @@ export async function planRestart(
     (one) => isOfType(one, "MicroVm") && names.some((name) => name === one.inputs.name),
   );
   const losses: PvcLoss[] = [];
-  const noting: ContextMaker = (urn) => collectClaimLosses(contextOf(urn), losses);
+  const noting: ContextMaker = (urn) => collectPvcLosses(contextOf(urn), losses);
   const vms = await Promise.all(named.map((one) => checkVm(noting, resources, one)));
   vms.sort((a, b) => (a.name < b.name ? -1 : 1));
   const plain = vms.filter(({ member }) => member === undefined);
   const members = vms.filter(({ member }) => member !== undefined);
   const first = plain.length === 0 ? [] : [plain];
-  if (members.length === 0) return { stages: first, clusterLines: [], claimLosses: [] };
+  if (members.length === 0) return { stages: first, clusterLines: [], pvcLosses: [] };
   const recorded = resources.find((one) => isOfType(one, "K0sCluster"));
   if (recorded === undefined) throw unfinished(list(nameList(members)));
   const context = contextOf(recorded.urn);
@@ -89,12 +89,12 @@ export async function planRestart(
   return {
     stages: [...first, ...stagesOf(plan, members)],
     clusterLines: [...describeRolloutPlan(plan), ...outages],
-    claimLosses: distinctPvcLosses(losses),
+    pvcLosses: distinctPvcLosses(losses),
   };
 }
 
 /** Adds the losses that a check reports to `losses`. The plan shows them instead of a warning. */
-function collectClaimLosses(context: Context, losses: PvcLoss[]): Context {
+function collectPvcLosses(context: Context, losses: PvcLoss[]): Context {
   const log: Context["log"] = {
     ...context.log,
     notice(notice) {
@@ -115,7 +115,7 @@ function collectClaimLosses(context: Context, losses: PvcLoss[]): Context {
  */
 export async function restartVms(
   contextOf: ContextMaker,
-  { stages, claimLosses: claims }: RestartPlan,
+  { stages, pvcLosses: claims }: RestartPlan,
   onBack: (name: string) => void,
 ): Promise<unknown[]> {
   const confirmation = { ...NOTHING_CONFIRMED, claims };

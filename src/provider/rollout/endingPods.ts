@@ -61,8 +61,8 @@ export async function findPvcLosses(
   if (deleted.length === 0) return [];
   const losses = shutdown.nodes.map(async (node) => {
     const pods = await listEndingPods(api, shutdown, node);
-    const held = deleted.filter((claim) => pods.some((pod) => holdsPvc(pod, claim)));
-    return held.map((claim) => ({ ...claim, node: node.name }));
+    const held = deleted.filter((pvc) => pods.some((pod) => holdsPvc(pod, pvc)));
+    return held.map((pvc) => ({ ...pvc, node: node.name }));
   });
   return distinctPvcLosses((await Promise.all(losses)).flat());
 }
@@ -88,7 +88,7 @@ export async function keepVolumesOfLostNode(
   node: string,
 ): Promise<void> {
   const held = await api.retainVolumesHeldOn(node);
-  for (const claim of held) warnCall(call, describeRetainedPvc(claim));
+  for (const pvc of held) warnCall(call, describeRetainedPvc(pvc));
 }
 
 export const unconfirmedPvcLosses = (losses: readonly PvcLoss[]): UnconfirmedLoss =>

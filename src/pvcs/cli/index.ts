@@ -11,21 +11,21 @@ import type { CliContext } from "../../cli/commandLine/invocation";
 import { parseNonEmptyText } from "../../cli/commandLine/values";
 
 const NAMESPACE = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/;
-const CLAIM = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
+const PVC = /^[a-z0-9]([a-z0-9.-]{0,251}[a-z0-9])?$/;
 
 export function addPvcCommands(program: Command, context: CliContext): void {
   const { terminal, shared, withStack, end } = context;
-  const claims = program
+  const pvcs = program
     .command("pvc")
     .description("back up, restore and move PVCs, which hold the data of apps");
-  claims
+  pvcs
     .command("password")
     .description("print the password that opens the backups")
     .action(async () => {
       const { pvcPasswordCommand } = await import("../../backups/commands/setup/secrets.js");
       await pvcPasswordCommand(await shared());
     });
-  claims
+  pvcs
     .command("backup")
     .description("back up the PVCs now, and wait for the result")
     .argument("[names...]", "namespaces, or PVCs as NAMESPACE/NAME; default: all", collectSelection)
@@ -33,7 +33,7 @@ export function addPvcCommands(program: Command, context: CliContext): void {
       const { pvcBackupCommand } = await import("../../backups/commands/pvcs/command.js");
       end(await pvcBackupCommand(terminal, names, await shared()));
     });
-  claims
+  pvcs
     .command("check")
     .description("run the daily check of all backups now, and wait for the result")
     .option("--json", "print the result as JSON")
@@ -41,7 +41,7 @@ export function addPvcCommands(program: Command, context: CliContext): void {
       const { pvcCheckCommand } = await import("../../backups/commands/pvcs/command.js");
       end(await pvcCheckCommand(terminal, await withStack(flags)));
     });
-  claims
+  pvcs
     .command("list")
     .description("list the backups of a namespace or a PVC, or all PVCs that have backups")
     .argument("[name]", "a namespace, or a PVC as NAMESPACE/NAME", parseSelection)
@@ -50,10 +50,10 @@ export function addPvcCommands(program: Command, context: CliContext): void {
       const { pvcSnapshotsCommand } = await import("../../backups/commands/pvcs/browse.js");
       end(await pvcSnapshotsCommand(terminal, name, await withStack(flags)));
     });
-  claims
+  pvcs
     .command("files")
     .description("list the files in a backup, or get one file or directory back")
-    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
+    .argument("<pvc>", "NAMESPACE/NAME", parsePvc)
     .argument("[path]", "a file or directory in the PVC; default: all of it")
     .option("--snapshot <id>", "an ID from `pvc list`; default: the last backup", parseSnapshotId)
     .option("-o, --output <name>", "fetch it under this new name", parseNonEmptyText)
@@ -64,7 +64,7 @@ export function addPvcCommands(program: Command, context: CliContext): void {
       const { pvcFilesCommand } = await import("../../backups/commands/pvcs/browse.js");
       end(await pvcFilesCommand(terminal, name, path ?? "", await withStack(flags)));
     });
-  claims
+  pvcs
     .command("restore")
     .description(
       "take a namespace or a PVC back to a backup, or give it the data that it waits for",
@@ -81,17 +81,17 @@ export function addPvcCommands(program: Command, context: CliContext): void {
         "the default is the last backup of that volume",
       parseSnapshotId,
     )
-    .option("--from <pvc>", "take the last backup of another PVC", parseClaim)
+    .option("--from <pvc>", "take the last backup of another PVC", parsePvc)
     .option("--partial", "if the backup is damaged, restore its intact files")
     .option("-y, --yes", "do not ask")
     .action(async (names: string[], flags: Partial<PvcRestoreFlags>) => {
       const { pvcRestoreCommand } = await import("../../backups/commands/pvcs/restore.js");
       end(await pvcRestoreCommand(terminal, names, await withStack(flags)));
     });
-  claims
+  pvcs
     .command("rescue")
     .description("fetch the last writes of a PVC from the old disks of a host that has come back")
-    .argument("<pvc>", "NAMESPACE/NAME", parseClaim)
+    .argument("<pvc>", "NAMESPACE/NAME", parsePvc)
     .requiredOption("--host <name>", "the hypervisor; it may have forget: true", parseNonEmptyText)
     .requiredOption("-o, --output <name>", "a new directory for the files", parseNonEmptyText)
     .option("--volume <name>", "the directory pvc-ID, if you must choose", parseNonEmptyText)
@@ -99,28 +99,28 @@ export function addPvcCommands(program: Command, context: CliContext): void {
       const { pvcRescueCommand } = await import("../../recovery/commands/rescue/command.js");
       await pvcRescueCommand(terminal, name, await withStack(flags));
     });
-  claims
+  pvcs
     .command("move")
     .description("move local PVCs to another worker; their apps are down during the copy")
-    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectPvc)
     .requiredOption("--to <worker>", "the VM that gets them", parseNonEmptyText)
     .option("-y, --yes", "do not ask")
     .action(async (names: PvcName[], flags: Pick<PvcMoveFlags, "to" | "yes">) => {
       const { pvcMoveCommand } = await import("../commands/move/command.js");
       end(await pvcMoveCommand(terminal, names, await withStack(flags)));
     });
-  claims
+  pvcs
     .command("accept")
     .description(
       "if you want no restore: keep the present data of a PVC, end its wait, and back it up",
     )
-    .argument("<pvcs...>", "NAMESPACE/NAME", collectClaim)
+    .argument("<pvcs...>", "NAMESPACE/NAME", collectPvc)
     .option("-y, --yes", "do not ask before a PVC starts empty")
     .action(async (names: PvcName[], flags: { yes?: boolean }) => {
       const { pvcAcceptCommand } = await import("../../backups/commands/pvcs/accept.js");
       end(await pvcAcceptCommand(terminal, names, await withStack(flags)));
     });
-  addReattachCommand(claims, context);
+  addReattachCommand(pvcs, context);
 }
 
 /** Adds `reattach` or `pvc reattach`. */
@@ -134,7 +134,7 @@ export function addReattachCommand(parent: Command, context: CliContext): void {
     .option(
       "--pvc <pvc>",
       "give it to this PVC (NAMESPACE/NAME), and not to the one that had it",
-      parseClaim,
+      parsePvc,
     )
     .option("-y, --yes", "do not ask before pods restart")
     .action(async (name: string, more: string[], flags: { yes?: boolean; pvc?: PvcName }) => {
@@ -158,19 +158,19 @@ function parseSelection(text: string): PvcName | string {
 /** Undefined unless the text has the form NAMESPACE/NAME. */
 export function parsePvcArgument(text: string): PvcName | undefined {
   const [namespace = "", name = "", more] = text.split("/");
-  const isClaim = NAMESPACE.test(namespace) && CLAIM.test(name) && more === undefined;
-  return isClaim ? { namespace, name } : undefined;
+  const isPvc = NAMESPACE.test(namespace) && PVC.test(name) && more === undefined;
+  return isPvc ? { namespace, name } : undefined;
 }
 
-function parseClaim(text: string): PvcName {
+function parsePvc(text: string): PvcName {
   const name = parsePvcArgument(text);
   if (name !== undefined) return name;
   throw new InvalidArgumentError("It must be NAMESPACE/NAME, as status lists it.");
 }
 
-function collectClaim(text: string, earlier: PvcName[] = []): PvcName[] {
+function collectPvc(text: string, earlier: PvcName[] = []): PvcName[] {
   const others = earlier.filter(({ namespace, name }) => `${namespace}/${name}` !== text);
-  return [...others, parseClaim(text)];
+  return [...others, parsePvc(text)];
 }
 
 function parseSnapshotId(text: string): string {

@@ -1,17 +1,17 @@
 /**
  * Tells whether a block pool of Ceph survives the loss of each hypervisor, from Rook's objects.
  *
- * Ceph puts each copy into another failure domain. Take a pool of size 2 whose domain is `host`,
+ * Ceph puts each replica into another failure domain. Take a pool of size 2 whose domain is `host`,
  * which means a node, with OSDs on kw1 and kw2 of hv1, and on kw3 of hv2. hv1 has two domains, so
- * it has both copies of some blocks, and the volumes are lost with it. With the domain `zone`, each
- * hypervisor has only one. Ceph also serves nothing without more than half of its monitors.
+ * it has both replicas of some blocks, and the volumes are lost with it. With the domain `zone`,
+ * each hypervisor has only one. Ceph also serves nothing without more than half of its monitors.
  */
 import { z } from "zod";
 import { ONE_PAGE, isConditionTrue } from "../../clients/kube/objectClient";
 import type { KubeObject, ObjectApi } from "../../clients/kube/objectClient";
 
 export interface DataReplicas {
-  /** Whether the data outlives any one hypervisor. `degraded`: Ceph lacks some of its copies. */
+  /** Whether the data outlives any one hypervisor. `degraded`: Ceph lacks some of its replicas. */
   copy: "yes" | "no" | "degraded" | "unknown";
   /** The hypervisors whose loss is known to lose the data. */
   lostWith: string[];
@@ -131,7 +131,7 @@ function assessReplicas(
   return { copy: judgeHealth(ceph.clusters.find(isOwn), osds), lostWith };
 }
 
-/** The settings only ask for copies. Ceph's own checks say whether they exist. */
+/** The settings only ask for replicas. Ceph's own checks say whether they exist. */
 function judgeHealth(
   cluster: KubeObject | undefined,
   osds: readonly KubeObject[],
@@ -139,7 +139,9 @@ function judgeHealth(
   const checks = health.safeParse(cluster?.status).data?.ceph.details;
   // Without a manager, Ceph has no news of its placement groups.
   if (!checks || osds.length === 0 || "error" in checks || "MGR_DOWN" in checks) return "unknown";
-  const lacksCopies = ["PG_DEGRADED", "PG_AVAILABILITY", "PG_DAMAGED"].some((one) => one in checks);
+  const lacksReplicas = ["PG_DEGRADED", "PG_AVAILABILITY", "PG_DAMAGED"].some(
+    (one) => one in checks,
+  );
   const areUp = osds.every((osd) => isConditionTrue(osd, "Available"));
-  return areUp && !lacksCopies ? "yes" : "degraded";
+  return areUp && !lacksReplicas ? "yes" : "degraded";
 }

@@ -127,23 +127,21 @@ export function describeDirectory(directory: VolumeDirectory): string {
 }
 
 /** More guesses would not help the user to choose. */
-const MAX_LIKELY_CLAIMS = 5;
+const MAX_LIKELY_PVCS = 5;
 
 /** `ssh` hands its words to the shell of the guest, so the path is quoted twice. */
 export const adviseToSeeFiles = ({ vm, path }: VolumeDirectory): string =>
   `To see the files: ${ownCommand(`ssh ${vm} ls -l ${shellWord(shellWord(path))}`)}`;
 
 /** A complete command for each PVC that may own the directory. */
-export const adviseToReattach = (volume: string, claims: readonly string[]): string[] =>
-  claims.map(
-    (claim) => `If they belong to ${claim}: ${ownCommand(`reattach ${volume} --pvc ${claim}`)}`,
-  );
+export const adviseToReattach = (volume: string, pvcs: readonly string[]): string[] =>
+  pvcs.map((pvc) => `If they belong to ${pvc}: ${ownCommand(`reattach ${volume} --pvc ${pvc}`)}`);
 
 /** The commands for directories without a volume. Of several, each has a heading. */
 export function adviseOnDirectories(directories: readonly VolumeDirectory[]): string[] {
   return directories.flatMap((directory) => {
     const { vm, volume, likelyClaims = [] } = directory;
-    const isKnown = likelyClaims.length > 0 && likelyClaims.length <= MAX_LIKELY_CLAIMS;
+    const isKnown = likelyClaims.length > 0 && likelyClaims.length <= MAX_LIKELY_PVCS;
     const unknown = `Their PVC is not known. To name one, see: ${ownCommand("reattach --help")}`;
     const commands = [
       adviseToSeeFiles(directory),

@@ -19,34 +19,34 @@ export async function withLikelyPvcs(
 ): Promise<VolumeDirectory[]> {
   if (directories.length === 0) return [];
   const namespaces = new Set(directories.flatMap(({ pod }) => pod?.split("/", 1) ?? []));
-  const [claims, volumes, pods] = await Promise.all([
+  const [pvcs, volumes, pods] = await Promise.all([
     listPvcs(objects),
     listPersistentVolumes(objects),
     Promise.all([...namespaces].map((namespace) => objects.list(podsApiPath(namespace)))),
   ]);
-  const open = claims.filter((claim) => mayLackItsDirectory(claim, volumes));
+  const open = pvcs.filter((pvc) => mayLackItsDirectory(pvc, volumes));
   return directories.map((directory) => {
-    const likely = chooseClaims(directory, open, pods.flat());
+    const likely = choosePvcs(directory, open, pods.flat());
     return { ...directory, likelyClaims: likely.map(({ metadata }) => pvcTitle(metadata)).sort() };
   });
 }
 
 /** Whether the PVC has no volume yet, or a local one whose data nobody has chosen. */
-function mayLackItsDirectory(claim: KubePvc, volumes: readonly PersistentVolume[]): boolean {
-  if (RESTORING_PVC in claim.metadata.annotations) return false;
-  const volume = volumes.find(({ metadata }) => metadata.name === claim.spec.volumeName);
+function mayLackItsDirectory(pvc: KubePvc, volumes: readonly PersistentVolume[]): boolean {
+  if (RESTORING_PVC in pvc.metadata.annotations) return false;
+  const volume = volumes.find(({ metadata }) => metadata.name === pvc.spec.volumeName);
   if (volume === undefined) return true;
   return volume.spec.csi === undefined && !(PVC_DATA_SINCE in volume.metadata.annotations);
 }
 
 /** The PVCs of the pod's successor. Without one, those that were made after the last write. */
-function chooseClaims(
+function choosePvcs(
   { pod, lastWrite }: VolumeDirectory,
-  claims: readonly KubePvc[],
+  pvcs: readonly KubePvc[],
   pods: readonly KubeObject[],
 ): KubePvc[] {
   const [namespace, name = ""] = pod?.split("/") ?? [];
-  const near = claims.filter(
+  const near = pvcs.filter(
     ({ metadata }) => (namespace ?? metadata.namespace) === metadata.namespace,
   );
   const mounted = pods

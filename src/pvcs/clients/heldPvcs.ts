@@ -30,10 +30,10 @@ export interface HoldablePvc {
  * protection controller decides. A pod without a node does not. A pod that has finished, is ending
  * or is on a lost node does, until its object is gone. Pure.
  */
-export function holdsPvc(pod: Pod, claim: HoldablePvc): boolean {
-  const { namespace, node = "", claims = [], ephemeralClaims = [] } = pod;
-  const used = claim.owner === pod.uid ? [...claims, ...ephemeralClaims] : claims;
-  return node !== "" && used.some((name) => pvcTitle({ namespace, name }) === claim.name);
+export function holdsPvc(pod: Pod, pvc: HoldablePvc): boolean {
+  const { namespace, node = "", pvcs = [], ephemeralPvcs = [] } = pod;
+  const used = pvc.owner === pod.uid ? [...pvcs, ...ephemeralPvcs] : pvcs;
+  return node !== "" && used.some((name) => pvcTitle({ namespace, name }) === pvc.name);
 }
 
 /** Retains the volumes of the Terminating PVCs that the pods hold, and returns these PVCs. */
@@ -41,14 +41,14 @@ export async function retainHeldVolumes(
   objects: ObjectApi,
   pods: readonly Pod[],
 ): Promise<DeletedPvc[]> {
-  if (pods.every(({ claims }) => claims === undefined)) return [];
+  if (pods.every(({ pvcs }) => pvcs === undefined)) return [];
   const deleted = await listDeletedPvcs(objects);
-  const held = deleted.filter((claim) => pods.some((pod) => holdsPvc(pod, claim)));
-  for (const claim of held.filter(({ isErased }) => isErased)) {
-    const volume = await getPersistentVolume(objects, claim.volume);
+  const held = deleted.filter((pvc) => pods.some((pod) => holdsPvc(pod, pvc)));
+  for (const pvc of held.filter(({ isErased }) => isErased)) {
+    const volume = await getPersistentVolume(objects, pvc.volume);
     if (volume !== undefined) await setRetainPolicy(objects, volume);
   }
-  return held.map((claim) => ({ ...claim, isErased: false }));
+  return held.map((pvc) => ({ ...pvc, isErased: false }));
 }
 
 export const describeRetainedPvc = ({ name, volume }: DeletedPvc): string =>

@@ -24,33 +24,32 @@ export interface Coverage {
 
 /**
  * Finds the volumes to retain. Only its PVC shows whether a volume is ephemeral. So this lists
- * the PVCs too, unless each volume is retained already or has one of the `known` claims.
+ * the PVCs too, unless each volume is retained already or has one of the `known` PVCs.
  */
 export async function readCoverage(
   objects: ObjectApi,
   known: readonly string[] = [],
 ): Promise<Coverage> {
-  const volumes = (await listPersistentVolumes(objects)).filter(endsWithClaim);
+  const volumes = (await listPersistentVolumes(objects)).filter(endsWithPvc);
   const uids = volumes.map(({ spec }) => spec.claimRef.uid).sort();
   if (uids.every((uid) => known.includes(uid))) return { uncovered: [], ephemeral: uids };
   return coverageOf(volumes, await listPvcs(objects));
 }
 
-const endsWithClaim = (volume: PersistentVolume): boolean =>
+const endsWithPvc = (volume: PersistentVolume): boolean =>
   volume.spec.claimRef.uid !== "" && !isVolumeReleased(volume) && !hasRetainPolicy(volume);
 
-/** Finds the volumes that would be erased with their PVCs, and the ephemeral claims. Pure. */
-export function coverageOf(volumes: readonly PersistentVolume[], claims: KubePvc[]): Coverage {
-  const byUid = new Map(claims.map((claim) => [claim.metadata.uid, claim]));
+/** Finds the volumes that would be erased with their PVCs, and the ephemeral PVCs. Pure. */
+export function coverageOf(volumes: readonly PersistentVolume[], pvcs: KubePvc[]): Coverage {
+  const byUid = new Map(pvcs.map((pvc) => [pvc.metadata.uid, pvc]));
   const coverage: Coverage = { uncovered: [], ephemeral: [] };
-  for (const volume of volumes.filter(endsWithClaim)) {
-    const claim = byUid.get(volume.spec.claimRef.uid);
+  for (const volume of volumes.filter(endsWithPvc)) {
+    const pvc = byUid.get(volume.spec.claimRef.uid);
     // The PVC was deleted a moment ago, or it has got another volume.
-    if (claim === undefined || ![volume.metadata.name, ""].includes(claim.spec.volumeName))
-      continue;
-    if (isScratchPvc(claim)) coverage.ephemeral.push(claim.metadata.uid);
-    const { annotations } = claim.metadata;
-    if (isToRetain(volume.metadata.labels, { ...lifetimeOfPvc(claim), annotations })) {
+    if (pvc === undefined || ![volume.metadata.name, ""].includes(pvc.spec.volumeName)) continue;
+    if (isScratchPvc(pvc)) coverage.ephemeral.push(pvc.metadata.uid);
+    const { annotations } = pvc.metadata;
+    if (isToRetain(volume.metadata.labels, { ...lifetimeOfPvc(pvc), annotations })) {
       coverage.uncovered.push(volume);
     }
   }

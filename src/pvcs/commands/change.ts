@@ -36,8 +36,8 @@ export async function planNamespaceChange(
       source.kind !== "undecided" && !owed.some((one) => one.claim.name === claim.name),
   );
   refuseToContinue(continued, earlier.length, owed.length > 0);
-  const claims = [...owed, ...continued].map(({ claim }) => claim);
-  const pods = await listPodsToEnd(objects, claims);
+  const pvcs = [...owed, ...continued].map(({ claim }) => claim);
+  const pods = await listPodsToEnd(objects, pvcs);
   return { namespace, owed, continued, pods, isNew: earlier.length === 0 };
 }
 

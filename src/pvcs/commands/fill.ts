@@ -33,7 +33,7 @@ export async function fillFromBackup(
   work: PvcWork,
   record: OwedRecord,
   { snapshot: id }: Extract<DataSource, { kind: "backup" }>,
-  confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>,
+  confirmLosses: (pvc: PvcName, losses: RestoreLosses) => Promise<void>,
 ): Promise<OwedRecord> {
   const { objects, call } = work;
   const { claim } = record;
@@ -90,10 +90,10 @@ async function awaitHolder(work: PvcWork, record: OwedRecord, interim: KubePvc):
 }
 
 /** A volume that lacks the room is deleted, so that the other apps of its worker have that. */
-async function explainFailedFill(work: PvcWork, claim: PvcName, error: unknown): Promise<unknown> {
+async function explainFailedFill(work: PvcWork, pvc: PvcName, error: unknown): Promise<unknown> {
   if (!(error instanceof ProviderError)) return error;
   if (error.reason === "no-room") {
-    await discardInterim(work, claim);
+    await discardInterim(work, pvc);
     const remedy = `Grow the disk, and repeat the command: ${DOCS}/operations.md#grow-a-volume`;
     return new ProviderError("operation", error.what, remedy);
   }

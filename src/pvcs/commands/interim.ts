@@ -42,8 +42,8 @@ export async function selectInterimVolumes(
   const derived = new Set(volumes.map(({ spec }) => pvcTitle(interimName(spec.claimRef))));
   const isInterim = async ({ metadata, spec }: PersistentVolume): Promise<boolean> => {
     if (RESTORING_PVC in metadata.annotations || derived.has(pvcTitle(spec.claimRef))) return true;
-    const claim = objects && (await getPvc(objects, spec.claimRef));
-    return claim !== undefined && RESTORING_PVC in claim.metadata.annotations;
+    const pvc = objects && (await getPvc(objects, spec.claimRef));
+    return pvc !== undefined && RESTORING_PVC in pvc.metadata.annotations;
   };
   const candidates = volumes.filter(({ spec }) => INTERIM_NAME.test(spec.claimRef.name));
   const verdicts = await Promise.all(candidates.map(isInterim));
@@ -51,9 +51,9 @@ export async function selectInterimVolumes(
 }
 
 /** Undefined if there is none. Throws if a PVC of the user has its name. */
-async function getInterim(objects: ObjectApi, claim: PvcName): Promise<KubePvc | undefined> {
-  const interim = await getPvc(objects, interimName(claim));
-  if (!interim || interim.metadata.annotations[RESTORING_PVC] === pvcTitle(claim)) return interim;
+async function getInterim(objects: ObjectApi, pvc: PvcName): Promise<KubePvc | undefined> {
+  const interim = await getPvc(objects, interimName(pvc));
+  if (!interim || interim.metadata.annotations[RESTORING_PVC] === pvcTitle(pvc)) return interim;
   const what = `no restore has made the PVC ${pvcTitle(interim.metadata)}`;
   throw new ProviderError("foreign", what, "Repeat the command when no PVC has that name.");
 }
@@ -91,17 +91,17 @@ async function createInterim({ objects }: OwedWork, record: OwedRecord): Promise
   }
 }
 
-function failForDeletion(claim: PvcName): never {
-  const what = `the new volume of ${pvcTitle(claim)} was deleted meanwhile`;
+function failForDeletion(pvc: PvcName): never {
+  const what = `the new volume of ${pvcTitle(pvc)} was deleted meanwhile`;
   throw new ProviderError("operation", what, "Repeat the command.");
 }
 
 export async function requireInterimVolume(
   { objects }: OwedWork,
-  claim: PvcName,
+  pvc: PvcName,
 ): Promise<PersistentVolume> {
-  const name = (await getInterim(objects, claim))?.spec.volumeName;
-  return (name && (await getPersistentVolume(objects, name))) || failForDeletion(claim);
+  const name = (await getInterim(objects, pvc))?.spec.volumeName;
+  return (name && (await getPersistentVolume(objects, name))) || failForDeletion(pvc);
 }
 
 /** Its holder has the same name. */
@@ -112,8 +112,8 @@ async function deleteInterim({ objects }: OwedWork, interim: KubePvc): Promise<v
 }
 
 /** Deletes the interim PVC of this one with its volume, if there is one. No app has used that. */
-export async function discardInterim(work: OwedWork, claim: PvcName): Promise<void> {
-  const interim = await getInterim(work.objects, claim);
+export async function discardInterim(work: OwedWork, pvc: PvcName): Promise<void> {
+  const interim = await getInterim(work.objects, pvc);
   if (interim === undefined) return;
   const { volumeName } = interim.spec;
   if (isProvisionedName(volumeName)) {

@@ -33,11 +33,8 @@ const podSpec = z.looseObject({
 type PodPlacement = Pick<z.infer<typeof podSpec>, "nodeSelector" | "affinity" | "tolerations">;
 
 /** The pods that a command ends for these PVCs of one namespace. Throws if one could not end. */
-export async function listPodsToEnd(
-  objects: ObjectApi,
-  claims: readonly PvcName[],
-): Promise<Pod[]> {
-  const pods = (await listPodsHolding(objects, claims)).filter((pod) => !isHolderPod(pod));
+export async function listPodsToEnd(objects: ObjectApi, pvcs: readonly PvcName[]): Promise<Pod[]> {
+  const pods = (await listPodsHolding(objects, pvcs)).filter((pod) => !isHolderPod(pod));
   for (const { namespace, name, node = "" } of pods) {
     // Such a node would never confirm the end of its pod, so the PVC could not be made anew.
     const found = await objects.get(`/api/v1/nodes/${node}`);
@@ -102,7 +99,7 @@ export async function placeRestoringPod(
   ]);
   const placeOf = (name: string | undefined): NodePlace | undefined =>
     volumes.find(({ metadata }) => metadata.name === name)?.spec.nodeAffinity;
-  const titles = app.claims.map((name) => pvcTitle({ ...claim, name }));
+  const titles = app.pvcs.map((name) => pvcTitle({ ...claim, name }));
   const ofSiblings = [
     ...owed.filter((one) => titles.includes(pvcTitle(one.claim))).map(dueVolume),
     ...volumes
@@ -158,30 +155,30 @@ const workload = z.object({
 export interface AppOfPvc {
   exists: boolean;
   spec: z.infer<typeof podSpec>;
-  /** All claims of its pod. */
-  claims: string[];
+  /** All PVCs of its pod. */
+  pvcs: string[];
 }
 
 /** The pod that uses the PVC. For an app that is scaled to 0, the pod that it would make. */
-export async function findAppOfPvc(objects: ObjectApi, claim: PvcName): Promise<AppOfPvc> {
+export async function findAppOfPvc(objects: ObjectApi, pvc: PvcName): Promise<AppOfPvc> {
   const query = { labelSelector: `!${HOLDER_LABEL}` };
-  const all = await objects.list(podsApiPath(claim.namespace), query);
-  const pods = all.filter((pod) => mountedPvcs(pod).includes(claim.name));
+  const all = await objects.list(podsApiPath(pvc.namespace), query);
+  const pods = all.filter((pod) => mountedPvcs(pod).includes(pvc.name));
   if (pods[0]) {
-    return { exists: true, spec: podSpec.parse(pods[0].spec), claims: pods.flatMap(mountedPvcs) };
+    return { exists: true, spec: podSpec.parse(pods[0].spec), pvcs: pods.flatMap(mountedPvcs) };
   }
-  const ordinal = claim.name.split("-").at(-1) ?? "";
+  const ordinal = pvc.name.split("-").at(-1) ?? "";
   for (const kind of ["deployments", "statefulsets"]) {
-    for (const one of await objects.list(`/apis/apps/v1/namespaces/${claim.namespace}/${kind}`)) {
+    for (const one of await objects.list(`/apis/apps/v1/namespaces/${pvc.namespace}/${kind}`)) {
       const { template, volumeClaimTemplates } = workload.parse(one.spec);
-      const claims = [
+      const pvcs = [
         ...mountedPvcs(template),
         ...volumeClaimTemplates.map(
           ({ metadata }) => `${metadata.name}-${one.metadata.name}-${ordinal}`,
         ),
       ];
-      if (claims.includes(claim.name)) return { exists: true, spec: template.spec, claims };
+      if (pvcs.includes(pvc.name)) return { exists: true, spec: template.spec, pvcs };
     }
   }
-  return { exists: false, spec: podSpec.parse({}), claims: [claim.name] };
+  return { exists: false, spec: podSpec.parse({}), pvcs: [pvc.name] };
 }

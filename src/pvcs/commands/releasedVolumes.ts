@@ -21,14 +21,14 @@ import { pvPvcNames, coverageOf } from "../clients/retain";
 
 export interface ReleasedVolume {
   name: string;
-  /** Its former claim: NAMESPACE/NAME. */
+  /** Its former PVC: NAMESPACE/NAME. */
   claim: string;
   /** As Kubernetes states it: `10Gi`. */
   size: string;
   /** When the volume was made, and when it got its state: RFC 3339. */
   created: string;
   since: string;
-  /** `reserved`: it waits for the next claim of that name. `erasing`: `purge` has begun. */
+  /** `reserved`: it waits for the next PVC of that name. `erasing`: `purge` has begun. */
   state: "released" | "reserved" | "erasing";
   /** The volume that `reattach` gave to the PVC in its place. Absent: none. */
   replacedBy?: string;
@@ -36,7 +36,7 @@ export interface ReleasedVolume {
 
 export interface RetentionStatus {
   released: ReleasedVolume[];
-  /** Claims whose volume the next `up` retains. */
+  /** PVCs whose volume the next `up` retains. */
   uncovered: string[];
 }
 
@@ -49,10 +49,10 @@ export async function observeRetention(
   return hasKey || found.released.length > 0 ? found : undefined;
 }
 
-/** Lists released volumes and unprotected claims. Without the key, only those retained earlier. */
+/** Lists released volumes and unprotected PVCs. Without the key, only those retained earlier. */
 export async function readRetention(objects: ObjectApi, hasKey: boolean): Promise<RetentionStatus> {
   const volumes = await listPersistentVolumes(objects);
-  const claims = hasKey ? await listPvcs(objects) : [];
+  const pvcs = hasKey ? await listPvcs(objects) : [];
   const isListed = (volume: PersistentVolume): boolean =>
     (hasKey && hasRetainPolicy(volume)) || FORMER_RECLAIM_LABEL in volume.metadata.labels;
   const released = volumes.filter(
@@ -62,7 +62,7 @@ export async function readRetention(objects: ObjectApi, hasKey: boolean): Promis
     released: released
       .map(toReleasedVolume)
       .sort((a, b) => (a.claim + a.since < b.claim + b.since ? -1 : 1)),
-    uncovered: pvPvcNames(coverageOf(volumes, claims).uncovered),
+    uncovered: pvPvcNames(coverageOf(volumes, pvcs).uncovered),
   };
 }
 

@@ -39,21 +39,21 @@ export interface SettleDialog {
   /** The UIDs of the pods without a controller whose end the user has agreed to. */
   listedPods: readonly string[];
   /** Called for a damaged backup. Throws to refuse the rest of it. */
-  confirmLosses: (claim: PvcName, losses: RestoreLosses) => Promise<void>;
+  confirmLosses: (pvc: PvcName, losses: RestoreLosses) => Promise<void>;
 }
 
 /** For a command whose plan has not named such a loss. Only the user can accept it. */
-export function refuseLosses(claim: PvcName, { lost, cause }: RestoreLosses): never {
+export function refuseLosses(pvc: PvcName, { lost, cause }: RestoreLosses): never {
   throw new ProviderError(
     "data-loss",
-    `the backup of ${pvcTitle(claim)} has lost ${plural(lost, "path")}: ${cause}`,
-    `To list them, and restore the rest: ${ownCommand(`pvc restore ${claim.namespace}`)}`,
+    `the backup of ${pvcTitle(pvc)} has lost ${plural(lost, "path")}: ${cause}`,
+    `To list them, and restore the rest: ${ownCommand(`pvc restore ${pvc.namespace}`)}`,
   );
 }
 
 export interface SettledPvc {
   /** NAMESPACE/NAME. */
-  claim: string;
+  pvc: string;
   source: DataSource;
   /** The volumes that it had, except those whose data is gone. */
   replaced: string[];
@@ -88,10 +88,10 @@ export async function settleOwedData(
   return Promise.all(
     ended.map(async (record) => {
       const volume = dueVolume(record) ?? "";
-      const { claim, replaced } = await describeAttached(all, { ...record, volume }, work);
+      const { pvc, replaced } = await describeAttached(all, { ...record, volume }, work);
       const marks = all.find(({ metadata }) => metadata.name === volume)?.metadata.annotations;
       const lost = Number(marks?.[RESTORED_WITHOUT] ?? 0);
-      return { claim, source: record.source, replaced, lost };
+      return { pvc, source: record.source, replaced, lost };
     }),
   );
 }

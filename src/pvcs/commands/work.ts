@@ -13,7 +13,7 @@ import type { BackupAgents } from "../../backups/observation/agent";
 import type { Context } from "../../provider/lifecycle/resource";
 import { withClusterApi } from "./releasedVolumes";
 
-/** A large claim takes days over a slow line. */
+/** A large PVC takes days over a slow line. */
 export const PVC_WORK_SECONDS = 20 * 24 * 3600;
 const POD_START_MS = 300_000;
 

@@ -51,13 +51,13 @@ export const stagingDirectory = ({ node, of }: DirectoryCopy): NodeDirectory => 
 /** The app has been held since the copy began, so a complete one is still current. */
 export async function copyOwedDirectory(
   work: PvcWorkWithHosts,
-  claim: PvcName,
+  pvc: PvcName,
   copy: DirectoryCopy,
 ): Promise<void> {
   const { call } = work;
   const { usedKiB } = await measureGuestDirectory(call, reachDirectory(work, copy));
   if (usedKiB !== undefined) return;
-  call.status(`copying ${pvcTitle(claim)} to ${copy.node}`);
+  call.status(`copying ${pvcTitle(pvc)} to ${copy.node}`);
   const staging = reachDirectory(work, stagingDirectory(copy));
   await copyGuestDirectory(call, reachDirectory(work, copy.of), staging, copy.path);
 }

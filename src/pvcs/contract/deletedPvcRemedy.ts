@@ -5,7 +5,7 @@
 import { ownCommand } from "../../contract/commands";
 import { DOCS } from "../../contract/manual";
 
-/** The way to keep the data of a PVC that is being deleted. `claim`: NAMESPACE/NAME. */
-export const keepDeletedPvcRemedy = (claim: string): string =>
-  `To keep its data, run: ${ownCommand(`reattach ${claim}`)} ` +
+/** The way to keep the data of a PVC that is being deleted. `pvc`: NAMESPACE/NAME. */
+export const keepDeletedPvcRemedy = (pvc: string): string =>
+  `To keep its data, run: ${ownCommand(`reattach ${pvc}`)} ` +
   `(see ${DOCS}/recovery.md#a-pvc-that-is-being-deleted)`;

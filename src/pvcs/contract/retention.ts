@@ -42,14 +42,14 @@ type Marks = Readonly<Record<string, unknown>>;
  */
 export const isToRetain = (
   volumeLabels: Marks,
-  claim: PvcLifetime & { annotations: Marks },
+  pvc: PvcLifetime & { annotations: Marks },
 ): boolean =>
   !(FORMER_RECLAIM_LABEL in volumeLabels) &&
-  !(RESTORING_PVC in claim.annotations) &&
-  !isScratchData(claim);
+  !(RESTORING_PVC in pvc.annotations) &&
+  !isScratchData(pvc);
 
 export const MAX_LISTED_PVCS = 20;
 
 /** For a status and a preview. */
-export const unretainedText = (claims: readonly string[]): string =>
-  `PVCs whose volume the next up retains: ${shortList(MAX_LISTED_PVCS, claims)}`;
+export const unretainedText = (pvcs: readonly string[]): string =>
+  `PVCs whose volume the next up retains: ${shortList(MAX_LISTED_PVCS, pvcs)}`;

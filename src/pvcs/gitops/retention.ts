@@ -42,9 +42,9 @@ async function retentionOf(
   ref: Ref,
   delivery: Pick<GitDelivery, "isPushed" | "retainsVolumes">,
 ): Promise<Retention> {
-  const claim = isKind(ref, PVC_KIND) ? await draft.live.find(ref, "whole") : undefined;
-  if (claim === undefined) return { data: "lost" };
-  const key = { ...PV_KIND, namespace: "", name: textAt(claim, "spec", "volumeName") };
+  const pvc = isKind(ref, PVC_KIND) ? await draft.live.find(ref, "whole") : undefined;
+  if (pvc === undefined) return { data: "lost" };
+  const key = { ...PV_KIND, namespace: "", name: textAt(pvc, "spec", "volumeName") };
   const isBound = key.name !== "";
   const found = isBound ? await draft.live.find(key, "whole") : undefined;
   const volume = found ?? {};
@@ -56,7 +56,7 @@ async function retentionOf(
   const stated = draft.wanted.get(idOf(key)) ?? [];
   if (stated.some(({ content }) => policyOf(content.object) === "Delete")) return { data: "lost" };
   if (policyOf(volume) === "Retain") return { data: "released" };
-  const facts = { ...pvcLifetime(claim), annotations: mapAt(claim, "metadata", "annotations") };
+  const facts = { ...pvcLifetime(pvc), annotations: mapAt(pvc, "metadata", "annotations") };
   if (!isToRetain(mapAt(volume, "metadata", "labels"), facts)) return { data: "lost" };
   if (delivery.retainsVolumes !== true) return { data: "avoidable" };
   if (!isBound) return { data: "lost" };

@@ -113,12 +113,12 @@ export async function findErasableDirectory(
     const what = `a recovery has not ended, and may need ${name}`;
     throw new ProviderError("input", what, `First continue it: ${ownCommand("recover")}`);
   }
-  const claims = await listPvcs(context.pool.cluster().objects(context));
-  const owner = claims.find(({ spec }) => spec.volumeName === name);
+  const pvcs = await listPvcs(context.pool.cluster().objects(context));
+  const owner = pvcs.find(({ spec }) => spec.volumeName === name);
   if (owner === undefined) return directory;
-  const claim = pvcTitle(owner.metadata);
-  const remedy = `Delete that PVC first, or give it its data: ${ownCommand(`reattach ${claim}`)}`;
-  throw new ProviderError("input", `${name} has the data of the PVC ${claim}`, remedy);
+  const pvc = pvcTitle(owner.metadata);
+  const remedy = `Delete that PVC first, or give it its data: ${ownCommand(`reattach ${pvc}`)}`;
+  throw new ProviderError("input", `${name} has the data of the PVC ${pvc}`, remedy);
 }
 
 /** Erases the directory as it was listed. Refuses if a volume or a PVC has taken it since. */

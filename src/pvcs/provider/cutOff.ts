@@ -1,5 +1,5 @@
 /**
- * Refuses the change of a worker that cuts claims off from their data. A local volume finds its
+ * Refuses the change of a worker that cuts PVCs off from their data. A local volume finds its
  * node by labels, and its directory by a path. So the node must keep those labels, and the path
  * must lead to the same place on the same disk. A join only gets a warning, because it takes
  * nothing away. `K0sCluster` checks the nodes that end.

@@ -37,8 +37,8 @@ function findLosses(context: Context, wanted: Inputs): Promise<PvcLoss[]> {
     if (deleted.length === 0) return [];
     const pods = await objects.list(podsApiPath(namespace));
     const staying = pods.map(parsePod).filter((pod) => !pod.isTerminating && !isHolderPod(pod));
-    const losses = deleted.flatMap((claim) =>
-      staying.filter((pod) => holdsPvc(pod, claim)).map(({ node = "" }) => ({ ...claim, node })),
+    const losses = deleted.flatMap((pvc) =>
+      staying.filter((pod) => holdsPvc(pod, pvc)).map(({ node = "" }) => ({ ...pvc, node })),
     );
     return distinctPvcLosses(losses);
   });

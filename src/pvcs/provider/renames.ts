@@ -62,7 +62,7 @@ export async function beginRenames(context: Context, renames: Renames): Promise<
       owed.push({
         claim: splitPvcTitle(claim),
         source: { kind: "volume", volume, rename: { from, by, was } },
-        saved: isCopied ? await copyClaim(work, rename) : undefined,
+        saved: isCopied ? await copyPvc(work, rename) : undefined,
       });
     }
     await oweData(work, owed);
@@ -79,7 +79,7 @@ async function retainVolume({ objects }: OwedWork, { volume, from }: PvcRename):
 }
 
 /** The old PVC under its new name. If a rename is taken back, only its record may have it. */
-async function copyClaim(
+async function copyPvc(
   { objects }: OwedWork,
   { claim, from }: PvcRename,
 ): Promise<SavedPvc | undefined> {
@@ -94,7 +94,7 @@ async function copyClaim(
 interface OpenRename {
   rename: PvcRename;
   record: OwedRecord;
-  claim: KubePvc | undefined;
+  pvc: KubePvc | undefined;
 }
 
 /** Leaves out a PVC for which another command has chosen other data meanwhile. */
@@ -107,7 +107,7 @@ async function listOpenRenames(
     const { source } = record;
     const rename = renames.find(({ claim }) => claim === pvcTitle(record.claim));
     if (source.kind !== "volume" || source.volume !== rename?.volume) continue;
-    open.push({ rename, record, claim: await getPvc(objects, record.claim) });
+    open.push({ rename, record, pvc: await getPvc(objects, record.claim) });
   }
   return open;
 }
@@ -156,7 +156,7 @@ async function bringVolumes(
   const [first] = app;
   if (first === undefined) return undefined;
   const { namespace } = first.record.claim;
-  if (app.some(({ claim, rename }) => claim && mustReplacePvc(claim, rename.volume))) {
+  if (app.some(({ pvc, rename }) => pvc && mustReplacePvc(pvc, rename.volume))) {
     await holdOwedPvcs(
       work,
       namespace,
@@ -167,9 +167,9 @@ async function bringVolumes(
   }
   // The old app keeps running until Flux has really made the new one.
   const hasArrived =
-    app.some(({ claim }) => claim?.spec.volumeName === "") ||
+    app.some(({ pvc }) => pvc?.spec.volumeName === "") ||
     (isApplied && (await objects.get(`/api/v1/namespaces/${namespace}`)) !== undefined);
-  const due = app.filter(({ claim, record }) => hasArrived && (claim ?? record.saved));
+  const due = app.filter(({ pvc, record }) => hasArrived && (pvc ?? record.saved));
   const held: Waiting[] = [];
   for (const { rename } of due) held.push(await releaseVolume(work, rename, leaving));
   if (held.some(Boolean)) return held.find(Boolean);
@@ -186,7 +186,7 @@ async function listPodsMounting(
   { namespace, name }: PvcName,
 ): Promise<Pod[]> {
   const pods = (await objects.list(podsApiPath(namespace))).map(parsePod);
-  return pods.filter(({ claims }) => claims?.includes(name));
+  return pods.filter(({ pvcs }) => pvcs?.includes(name));
 }
 
 /**
@@ -225,13 +225,13 @@ async function releaseVolume(
 }
 
 /** Ends the record of a PVC that has left the tree, once no pod can start on an empty volume. */
-async function dropRename(work: OwedWork, { record, claim }: OpenRename): Promise<Waiting> {
+async function dropRename(work: OwedWork, { record, pvc }: OpenRename): Promise<Waiting> {
   const [pod] = await listPodsMounting(work, record.claim);
   if (pod !== undefined) {
     return `waiting for the end of the pod ${pod.name}, which uses ${pvcTitle(record.claim)}`;
   }
-  if (claim?.spec.volumeName === "")
-    await work.objects.delete(pvcApiPath(claim.metadata), claim.metadata.uid);
+  if (pvc?.spec.volumeName === "")
+    await work.objects.delete(pvcApiPath(pvc.metadata), pvc.metadata.uid);
   await forgetOwedData(work.objects, record);
   return undefined;
 }

@@ -1,5 +1,5 @@
 /**
- * `VolumeRetention`: the volume of each PVC outlives that claim. The controllers retain each new
+ * `VolumeRetention`: the volume of each PVC outlives it. The controllers retain each new
  * volume (k0s-retain-watch.sh). This resource checks that before Helm or Flux may delete a PVC,
  * and retains what they have missed, for example because they are imported.
  *
@@ -48,12 +48,12 @@ async function requireRetained(context: Context): Promise<Coverage> {
 
 /** Says which volumes the run retains. */
 async function explain(context: Context, { cluster }: Inputs): Promise<string | undefined> {
-  let claims: string[] = [];
+  let pvcs: string[] = [];
   await ifClusterAnswers(context, KEY, "which volumes it retains", async (call) => {
-    claims = pvPvcNames((await readCoverage(context.pool.cluster().objects(call))).uncovered);
+    pvcs = pvPvcNames((await readCoverage(context.pool.cluster().objects(call))).uncovered);
   });
-  if (claims.length === 0) return undefined;
-  return `${cluster}: up retains the volumes of ${shortList(MOST, claims)}`;
+  if (pvcs.length === 0) return undefined;
+  return `${cluster}: up retains the volumes of ${shortList(MOST, pvcs)}`;
 }
 
 export const volumeRetentionResource: ResourceDefinition<Inputs, State> = {

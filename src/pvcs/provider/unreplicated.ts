@@ -54,9 +54,9 @@ async function isNeeded({ pool }: Context, call: Call, { spec }: PinnedVolume): 
   const name = pvcTitle(spec.claimRef);
   if (name === cluster.config.giteaClaim) return false;
   const objects = cluster.objects(call);
-  const claim = await getPvc(objects, spec.claimRef);
-  if (claim === undefined || isScratchPvc(claim)) return false;
-  if (claim.metadata.deletionTimestamp === undefined) return true;
+  const pvc = await getPvc(objects, spec.claimRef);
+  if (pvc === undefined || isScratchPvc(pvc)) return false;
+  if (pvc.metadata.deletionTimestamp === undefined) return true;
   const pods = (await objects.list(podsApiPath(spec.claimRef.namespace))).map(parsePod);
   return pods.some((pod) => isHolderPod(pod) && holdsPvc(pod, { name }));
 }
@@ -88,15 +88,15 @@ export function adviseToMovePvcs(
   const [other = "WORKER"] = Object.entries(pool.cluster().config.members)
     .filter(([name, { role, running }]) => name !== vm && isWorker(role) && running !== false)
     .map(([name]) => name);
-  const claims = volumes.map(({ spec }) => spec.claimRef);
+  const pvcs = volumes.map(({ spec }) => spec.claimRef);
   return [
     `To move the data, keep ${vm} in the site until another worker has joined. Then run:`,
-    `  ${ownCommand(`pvc move ${claims.map(pvcTitle).join(" ")} --to ${other}`)}`,
+    `  ${ownCommand(`pvc move ${pvcs.map(pvcTitle).join(" ")} --to ${other}`)}`,
     "Or, to give the data up:",
-    ...claims.map((one) => `  kubectl delete pvc --wait=false -n ${one.namespace} ${one.name}`),
+    ...pvcs.map((one) => `  kubectl delete pvc --wait=false -n ${one.namespace} ${one.name}`),
     `Then run up again. See ${DOCS}/operations.md#move-a-pvc-to-another-worker`,
     `If ${vm} is broken, a deleted PVC can get its backup after that up: ` +
-      ownCommand(`pvc restore ${claims.map(pvcTitle).join(" ")}`),
+      ownCommand(`pvc restore ${pvcs.map(pvcTitle).join(" ")}`),
   ].join("\n  ");
 }
 

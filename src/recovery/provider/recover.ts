@@ -154,7 +154,7 @@ export async function removeLostMembers(
   }
 }
 
-/** Moves the data of the lost cluster to /var/lib/k0s/left-TIME. The volumes of claims stay. */
+/** Moves the data of the lost cluster to /var/lib/k0s/left-TIME. The volumes of PVCs stay. */
 export async function setLostClusterAside(
   context: Context,
   members: readonly SurveyedMember[],

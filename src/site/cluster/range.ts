@@ -10,7 +10,7 @@ import { ipNetwork, ipv4ToInt, cidrBits } from "../../contract/ip";
 import { validateIPv4 } from "../parse/addresses";
 import { spelled, dropCommentLines } from "../parse/spelling";
 
-/** The size limit of a range. Each address is a block, a part of each claim, and a LAN probe. */
+/** The size limit of a range. Each address is a block, a part of each tenancy, and a LAN probe. */
 export const MAX_SERVICE_IPS = 256;
 
 const EXAMPLE = "write the first and the last address: 192.0.2.200-192.0.2.209";

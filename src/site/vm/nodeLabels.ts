@@ -6,7 +6,7 @@ export type NodeLabelInputs = Pick<VmModel, "role" | "labels" | "hypervisor" | "
 
 /**
  * The labels of a VM's node. The default zone is the hypervisor: the scheduler and Ceph spread
- * copies over zones. Rook refuses labels that contradict each other, so a site that states one
+ * replicas over zones. Rook refuses labels that contradict each other, so a site that states one
  * label of the topology states all of them. The node of an imported VM keeps its zone.
  */
 export function nodeLabels(vm: NodeLabelInputs): Record<string, string> {

@@ -9,9 +9,11 @@ export function addTemporaryClusterCommands(
   program: Command,
   { terminal, place, withStack, end }: CliContext,
 ): void {
-  const copy = program.command("copy").description("create, list and erase temporary clusters");
+  const temporary = program
+    .command("copy")
+    .description("create, list and erase temporary clusters");
   const command = (name: string, description: string): Command =>
-    copy.command(name).description(description).option("--json", "print the result as JSON");
+    temporary.command(name).description(description).option("--json", "print the result as JSON");
   const ofHolder = (name: string, description: string): Command =>
     command(name, description)
       .argument(
@@ -48,7 +50,7 @@ export function addTemporaryClusterCommands(
       end(await temporarySweepCommand(terminal, await withStack(flags)));
     },
   );
-  copy
+  temporary
     .command("comment")
     .description("in a workflow, report the result of the tests on the pull request")
     .argument("<up>", "the outcome of copy up: success, failure, cancelled or skipped")

@@ -1,4 +1,4 @@
-/** `pulumi-microvm copy`: lends the numbered copies of a site to holders, and takes them back. */
+/** `pulumi-microvm copy`: lends the clusters of a site to holders, and takes them back. */
 import { rmSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { withPrivateDirectory } from "../../base/privateDirectory";
@@ -38,7 +38,7 @@ export interface TemporaryClusterFlags extends StackFlags {
   kubeconfig?: string;
 }
 
-/** Leases a copy to `holder`, or renews its lease, and deploys the copy. */
+/** Leases a temporary cluster to `holder`, or renews its lease, and deploys it. */
 export async function temporaryUpCommand(
   terminal: Terminal,
   holder: string,
@@ -57,23 +57,24 @@ export async function temporaryUpCommand(
   const commit = await gitHeadCommit(checkout);
 
   const work = async (run: TemporaryClusterRun): Promise<ExitCode> => {
-    const [{ own, others }] = await Promise.all([copiesOf(run, holder), run.config()]);
+    const [{ own, others }] = await Promise.all([temporaryClustersOf(run, holder), run.config()]);
     const { removed } = await sweep(run, others.filter(isLeased));
     const used = others.map(({ stack }) => stack).filter((stack) => !removed.includes(stack));
     const end = new Date(Date.now() + lifetimeSeconds * 1000);
     const lease = { holder, expires: end.toISOString().replace(/\.\d+/, ""), commit };
-    const copy = await (own
+    const temporary = await (own
       ? renewTemporaryLease(run, own, lease, checkout)
       : leaseFreeCluster(run, count, used, lease));
-    terminal.note(describeLeaseHolder(copy));
-    const deployed = await deployCopy(run, copy);
-    const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, copy));
-    const kubeconfig = model.cluster === undefined ? null : await writeKubeconfig(run, copy, file);
-    const words = describeLeasedCopy(copy, kubeconfig);
-    const ofCopy = { directory, stack: run.leases.backend.qualified(copy.stack) };
+    terminal.note(describeLeaseHolder(temporary));
+    const deployed = await deployTemporaryCluster(run, temporary);
+    const file = resolve(flags.kubeconfig ?? kubeconfigOf(run, temporary));
+    const kubeconfig =
+      model.cluster === undefined ? null : await writeKubeconfig(run, temporary, file);
+    const words = describeLeasedCluster(temporary, kubeconfig);
+    const ofTemporary = { directory, stack: run.leases.backend.qualified(temporary.stack) };
     const output = flags.json ? withoutStdout(terminal) : terminal;
-    const code = await endUp(output, { ...deployed, flags: ofCopy, words });
-    if (flags.json) terminal.print(json({ ...summaryOf(copy), kubeconfig }));
+    const code = await endUp(output, { ...deployed, flags: ofTemporary, words });
+    if (flags.json) terminal.print(json({ ...summaryOf(temporary), kubeconfig }));
     return code;
   };
   return withRun(
@@ -92,7 +93,7 @@ export async function temporaryDownCommand(
   const { unlock = false } = flags;
   const removed = await withRun(terminal, flags, (run) =>
     run.leases.withLock(run, holder, unlock, async () => {
-      const { own } = await copiesOf(run, holder);
+      const { own } = await temporaryClustersOf(run, holder);
       if (own !== undefined) return (await remove(run, own)) ? [own.stack] : [];
       terminal.note(`${printableShellWord(holder)} has no temporary cluster`);
       return [];
@@ -142,10 +143,10 @@ export async function temporaryListCommand(
   return EXIT.done;
 }
 
-/** The stack of the holder's copy. All later advice names it. */
+/** The stack of the holder's temporary cluster. All later advice names it. */
 export function selectHeldCluster(flags: StackFlags, holder: string): Promise<StackFlags> {
   return withLeases(flags, async (leases) => {
-    const { own } = await copiesOf({ leases }, holder);
+    const { own } = await temporaryClustersOf({ leases }, holder);
     if (own === undefined) {
       const remedy = `To see the holders, run: ${ownCommand("copy list")}`;
       failUsage(`${printableShellWord(holder)} has no temporary cluster`, remedy);
@@ -154,7 +155,10 @@ export function selectHeldCluster(flags: StackFlags, holder: string): Promise<St
   });
 }
 
-async function copiesOf({ leases }: Pick<TemporaryClusterRun, "leases">, holder: string) {
+async function temporaryClustersOf(
+  { leases }: Pick<TemporaryClusterRun, "leases">,
+  holder: string,
+) {
   const all: TemporaryStack[] = await leases.all();
   const own = all.filter(isLeased).find(({ lease }) => lease.holder === holder);
   return { own, others: all.filter((one) => one !== own) };
@@ -166,7 +170,7 @@ const withoutStdout = (terminal: Terminal): Terminal => ({
   print: (text) => terminal.note(text),
 });
 
-function describeLeasedCopy({ stack, lease }: Held, kubeconfig: string | null): EndingWords {
+function describeLeasedCluster({ stack, lease }: Held, kubeconfig: string | null): EndingWords {
   const good = `${stack} is up until ${lease.expires}.`;
   const done = `${stack} is yours until ${lease.expires}`;
   if (kubeconfig === null) return { good, done };
@@ -178,8 +182,11 @@ function describeLeasedCopy({ stack, lease }: Held, kubeconfig: string | null): 
   };
 }
 
-/** The data of a copy is temporary, so each plan has consent. */
-async function deployCopy(run: TemporaryClusterRun, { stack, lease }: Held): Promise<DeployedSite> {
+/** A temporary cluster has no data to keep, so each plan has consent. */
+async function deployTemporaryCluster(
+  run: TemporaryClusterRun,
+  { stack, lease }: Held,
+): Promise<DeployedSite> {
   const { leases, signal } = run;
   const { holder, expires } = lease;
   const terminal = withoutStdout(run.terminal);
@@ -201,12 +208,12 @@ async function deployCopy(run: TemporaryClusterRun, { stack, lease }: Held): Pro
   );
 }
 
-/** Removes the expired ones of these copies. One failure does not stop the others. */
-async function sweep(run: TemporaryClusterRun, copies: readonly Held[]) {
+/** Removes the expired ones of these temporary clusters. One failure does not stop the others. */
+async function sweep(run: TemporaryClusterRun, temporaryClusters: readonly Held[]) {
   const { leases, terminal, signal } = run;
   const removed: string[] = [];
   const failed: string[] = [];
-  for (const { stack, lease } of copies.filter((one) => isLeaseOver(one.lease))) {
+  for (const { stack, lease } of temporaryClusters.filter((one) => isLeaseOver(one.lease))) {
     signal.throwIfAborted();
     try {
       await leases.withLock(run, lease.holder, false, async () => {
@@ -229,23 +236,30 @@ async function sweep(run: TemporaryClusterRun, copies: readonly Held[]) {
   return { removed, failed };
 }
 
-/** Erases a copy. False if its stack stays, because a skipped host may have a record of it. */
-async function remove(run: TemporaryClusterRun, copy: Held): Promise<boolean> {
-  const skipped = await eraseHeldCluster(run, copy);
-  const file = kubeconfigOf(run, copy);
+/**
+ * Erases a temporary cluster. False if its stack stays, because a skipped host may have a record of
+ * it.
+ */
+async function remove(run: TemporaryClusterRun, temporary: Held): Promise<boolean> {
+  const skipped = await eraseHeldCluster(run, temporary);
+  const file = kubeconfigOf(run, temporary);
   if (isFileWrittenByUs(file, isOwnKubeconfig)) rmSync(file, { force: true });
-  const title = `${copy.stack} of ${printableShellWord(copy.lease.holder)}`;
+  const title = `${temporary.stack} of ${printableShellWord(temporary.lease.holder)}`;
   if (skipped.length === 0) {
     run.terminal.note(`${title} was removed`);
     return true;
   }
   const hosts = skipped.join(", ");
-  const giveUp = pulumiCommand("stack rm", "--force", run.leases.backend.qualified(copy.stack));
+  const giveUp = pulumiCommand(
+    "stack rm",
+    "--force",
+    run.leases.backend.qualified(temporary.stack),
+  );
   run.terminal.note(
     `${title} is erased, except for its record on ${hosts}.\n` +
       `  If ${hosts} will not return, run: ${giveUp}\n` +
       "  After its return, the next sweep removes the record. Or run: " +
-      run.leases.command("down", copy.lease.holder),
+      run.leases.command("down", temporary.lease.holder),
   );
   return false;
 }
@@ -270,9 +284,9 @@ function withLeases<T>(
 ): Promise<T> {
   return withPrivateDirectory(async (scratch) => {
     const backend = await TaggedStackBackend.open(flags, scratch);
-    const copy = unlessThrown(() => findStackSiteFile(flags.directory, backend.base))?.copy;
-    if (copy !== undefined)
-      failUsage(`${backend.base} is a temporary cluster itself`, `Pass --stack ${copy.of}.`);
+    const temporary = unlessThrown(() => findStackSiteFile(flags.directory, backend.base))?.copy;
+    if (temporary !== undefined)
+      failUsage(`${backend.base} is a temporary cluster itself`, `Pass --stack ${temporary.of}.`);
     return work(new TemporaryLeases(backend));
   });
 }

@@ -1,4 +1,6 @@
-/** `pulumi-microvm copy comment`: reports on a pull request how the test of its copy has ended. */
+/**
+ * `pulumi-microvm copy comment`: reports on a pull request how the test of its cluster has ended.
+ */
 import { addTargetToCommands } from "../../base/advice";
 import { ownProjectCommand } from "../../contract/commands";
 import { readProjectName } from "../../commands/pulumi/config";

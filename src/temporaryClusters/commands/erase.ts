@@ -1,9 +1,11 @@
 /**
- * Erases a copy: a temporary instance of a site, which a holder such as a pull request has leased.
+ * Erases a temporary cluster: a short-lived instance of a site, which a holder such as a pull
+ * request has leased.
  *
  * An example: `copy down pr-17` erases `dev-2`.
- * 1. It finds the hosts, and checks that their objects of `dev-2` were created as a copy.
- * 2. It marks the lease as `removing`, so that no `up` continues with half a copy.
+ * 1. It finds the hosts, and checks that their objects of `dev-2` were created as a temporary
+ *    cluster.
+ * 2. It marks the lease as `removing`, so that no `up` continues with half a temporary cluster.
  * 3. Pulumi destroys what the user's own program has added, such as a DNS record.
  * 4. The hosts stop the VMs and delete their data.
  * 5. It removes the stack. That is last, because only its state knows the hosts of that branch.
@@ -49,16 +51,16 @@ const exported = z.looseObject({ deployment: z.looseObject({}) });
 /**
  * Runs the steps above, and returns the hosts that it has skipped. Throws if another host keeps
  * anything. Requires the holder's lock. With `keepsNumber`, an empty stack remains, in which the
- * holder can build the copy again.
+ * holder can build the temporary cluster again.
  */
 export async function eraseHeldCluster(
   run: TemporaryClusterRun,
-  copy: Held,
+  temporary: Held,
   { keepsNumber = false } = {},
 ): Promise<string[]> {
   const { terminal, leases } = run;
   const { backend } = leases;
-  const { stack } = copy;
+  const { stack } = temporary;
   await backend.requireIdle(stack);
   const text = await backend.export(stack);
   const state = exported.parse(JSON.parse(text));
@@ -68,7 +70,7 @@ export async function eraseHeldCluster(
   const config = (): Promise<ProviderConfig> => Promise.resolve(visits.config);
   const skipped = await withTemporaryHosts({ ...run, config }, stack, async (hosts, name) => {
     const { visited, unread } = await findHosts(run, hosts, name, visits);
-    await leases.write({ ...copy, lease: { ...copy.lease, removing: true } });
+    await leases.write({ ...temporary, lease: { ...temporary.lease, removing: true } });
     // They may outlive the VMs, as a DNS record does, so Pulumi must destroy them.
     const targets = resources.filter(({ urn }) => isUserResourceUrn(urn));
     if (targets.length > 0 && !(await destroyResources(run, stack, targets))) {
@@ -105,7 +107,10 @@ function destroyResources(
   });
 }
 
-/** The site of a copy protects nothing, but the user's program or `pulumi state protect` can. */
+/**
+ * The site of a temporary cluster protects nothing, but the user's program or
+ * `pulumi state protect` can.
+ */
 function refuseProtected(stack: string, resources: readonly RecordedResource[]): void {
   const names = findDeleteProtection([], resources).resources.map(urnLabel);
   if (names.length === 0) return;
@@ -138,8 +143,9 @@ async function visitsOf(
 }
 
 /**
- * Reads the hosts. `visited`: the copy can be erased there. `unread`: they do not answer, and have
- * no VM of it. Throws if the objects may be those of a lasting stack, whose data must stay.
+ * Reads the hosts. `visited`: the temporary cluster can be erased there. `unread`: they do not
+ * answer, and have no VM of it. Throws if the objects may be those of a lasting stack, whose data
+ * must stay.
  */
 async function findHosts(
   { leases, signal, terminal }: TemporaryClusterRun,
@@ -160,7 +166,7 @@ async function findHosts(
     const objects = found[index];
     if (objects === undefined) return false;
     if (objects.every(({ hasLease }) => hasLease)) return true;
-    if (isRequired(host) || !visits.isCopy) throw leases.notACopy(stack, host);
+    if (isRequired(host) || !visits.isTemporary) throw leases.notACopy(stack, host);
     // These objects belong to a stack of the same name in another backend.
     return false;
   });

@@ -1,8 +1,8 @@
 /**
- * The hosts that the removal of a copy visits. The state of the copy names them. The site of the
- * checkout only adds what has changed since, such as an address or `forget`. Pure.
+ * The hosts that the removal of a temporary cluster visits. The state of the cluster names them.
+ * The site of the checkout only adds what has changed since, such as an address or `forget`. Pure.
  *
- * An example: a pull request adds the host hv3, and its copy of the site gets a VM there. The
+ * An example: a pull request adds the host hv3, and its cluster gets a VM there. The
  * removal runs on the main branch, which lacks hv3. It still visits hv3, with the address in the
  * state.
  *
@@ -21,8 +21,8 @@ export interface HostVisits {
   hosts: string[];
   /** Those of them that must answer. The others have at most a tenancy without VMs. */
   required: string[];
-  /** The state says that the stack was created as a copy. */
-  isCopy: boolean;
+  /** The state says that the stack was created as a temporary cluster. */
+  isTemporary: boolean;
 }
 
 /**
@@ -33,9 +33,10 @@ export interface HostVisits {
 export function findRemovalHosts(state: string, site: ProviderConfig | undefined): HostVisits {
   const recorded = parseStackExport(state)?.config;
   if (recorded === undefined) {
-    // The stack has deployed nothing, but it may have taken over the leftovers of an earlier copy.
+    // The stack has deployed nothing, but it may have taken over the leftovers of an earlier
+    // temporary cluster.
     const config = site ?? { hosts: {}, agent: false, identityFiles: [] };
-    return { config, hosts: Object.keys(config.hosts), required: [], isCopy: false };
+    return { config, hosts: Object.keys(config.hosts), required: [], isTemporary: false };
   }
   const { resources, pending } = parseDeployment(state);
   const all = [...resources, ...pending.flatMap((one) => one.resource ?? [])];
@@ -53,18 +54,24 @@ export function findRemovalHosts(state: string, site: ProviderConfig | undefined
     config,
     hosts: currentNames(Object.keys(recorded.hosts)),
     required: currentNames(used),
-    isCopy: all.some(isTenancyOfCopy),
+    isTemporary: all.some(isTemporaryTenancy),
   };
 }
 
-/** Whether it reserves a host for a copy, which proves that the stack is no lasting one. */
-const isTenancyOfCopy = ({ type, inputs }: ExportedResource): boolean =>
+/**
+ * Whether it reserves a host for a temporary cluster, which proves that the stack is no lasting
+ * one.
+ */
+const isTemporaryTenancy = ({ type, inputs }: ExportedResource): boolean =>
   isResource({ type }, "Hypervisor") && inputs.copyOf !== undefined;
 
-/** Whether it is a copy's tenancy without VMs. Its host has no data, and need not answer. */
+/**
+ * Whether it is a temporary cluster's tenancy without VMs. Its host has no data, and need not
+ * answer.
+ */
 function isEmptyTenancy(one: ExportedResource): boolean {
   const { wants = [] } = one.inputs;
-  return isTenancyOfCopy(one) && Array.isArray(wants) && wants.length === 0;
+  return isTemporaryTenancy(one) && Array.isArray(wants) && wants.length === 0;
 }
 
 /**
@@ -78,8 +85,9 @@ const isSameMachine = (one: HostConfig, other: HostConfig | undefined): boolean 
   other !== undefined && (one.hostKey === other.hostKey || route(one) === route(other));
 
 /**
- * Adds to the site's hosts the machines that only the copy's state has, so that the removal reaches
- * them too. One gets another name if the site uses its name for a different machine.
+ * Adds to the site's hosts the machines that only the temporary cluster's state has, so that the
+ * removal reaches them too. One gets another name if the site uses its name for a different
+ * machine.
  */
 export function addHostsFromState(site: ProviderConfig, recorded: ProviderConfig): ProviderConfig {
   const further = Object.entries(recorded.hosts)

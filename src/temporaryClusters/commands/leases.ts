@@ -1,14 +1,15 @@
 /**
- * Who holds which copy. A copy is a temporary instance of a site, in a numbered stack. Its lease
- * names its holder, such as a pull request, and the time after which `copy sweep` may erase it.
+ * Who holds which temporary cluster. A temporary cluster is a short-lived instance of a site, in a
+ * numbered stack. Its lease names its holder, such as a pull request, and the time after which
+ * `copy sweep` may erase it.
  *
  * An example: `copy up pr-17` for the stack `dev`.
  * 1. It takes the lock of the holder `pr-17` (lock.ts), and finds no lease with that name.
  * 2. It creates the stack `dev-2`. That is Pulumi's only atomic step: one caller gets the number.
  * 3. It writes the lease as one tag of `dev-2`, deploys the site, and releases the lock.
  *
- * Only a command with the holder's lock acts on a lease. So a holder never gets two copies, and a
- * copy cannot change hands during its removal.
+ * Only a command with the holder's lock acts on a lease. So a holder never gets two temporary
+ * clusters, and none can change hands during its removal.
  */
 import { z } from "zod";
 import { printable } from "../../base/printable";
@@ -42,12 +43,12 @@ const leaseSchema = z.object({
   expires: z.iso.datetime(),
   /** Of the last `copy up`. Absent outside of Git. */
   commit: z.hex().optional(),
-  /** A removal has begun, so the copy cannot be updated. */
+  /** A removal has begun, so the temporary cluster cannot be updated. */
   removing: z.literal(true).optional(),
 });
 export type TemporaryLease = z.infer<typeof leaseSchema>;
 
-/** A stack with the name of a copy. Without a lease, the commands never erase it. */
+/** A stack with the name of a temporary cluster. Without a lease, the commands never erase it. */
 export interface TemporaryStack {
   stack: string;
   number: number;
@@ -60,7 +61,7 @@ export interface Held extends TemporaryStack {
 /** Whether the stack has a lease. Only then may a command update or erase it. */
 export const isLeased = (one: TemporaryStack): one is Held => one.lease !== undefined;
 
-/** Whether the copy is due for removal: its lease has expired, or a removal is unfinished. */
+/** Whether the cluster is due for removal: its lease has expired, or a removal is unfinished. */
 export const isLeaseOver = ({ expires, removing }: TemporaryLease): boolean =>
   removing === true || Date.parse(expires) <= Date.now();
 
@@ -68,8 +69,8 @@ export class TemporaryLeases {
   constructor(readonly backend: TaggedStackBackend) {}
 
   /**
-   * Lists the copies by number, with their leases and whether the holder's lock exists. It includes
-   * numbers above `copies.count`, because another branch may have a higher count.
+   * Lists the temporary clusters by number, with their leases and whether the holder's lock exists.
+   * It includes numbers above `copies.count`, because another branch may have a higher count.
    */
   async all(): Promise<(TemporaryStack & { isLocked: boolean })[]> {
     const stacks = await this.backend.stacks();
@@ -82,17 +83,17 @@ export class TemporaryLeases {
   }
 
   /**
-   * Reads the number and the lease of a copy. Undefined if the stack is gone or is no copy: its
-   * name does not fit, or it has a site file of its own and no lease.
+   * Reads the number and the lease of a temporary cluster. Undefined if the stack is gone or is no
+   * temporary cluster: its name does not fit, or it has a site file of its own and no lease.
    */
   async read(stack: string): Promise<TemporaryStack | undefined> {
-    const copy = parseTemporaryStackName(stack);
-    if (copy?.of !== this.backend.base) return undefined;
+    const temporary = parseTemporaryStackName(stack);
+    if (temporary?.of !== this.backend.base) return undefined;
     const tags = await this.backend.tags(stack);
     const lease = this.leaseIn(stack, tags?.[TAG]);
     const site = unlessThrown(() => findStackSiteFile(this.backend.directory, stack));
     if (lease === undefined && site !== undefined && site.copy === undefined) return undefined;
-    return tags && { stack, number: copy.number, lease };
+    return tags && { stack, number: temporary.number, lease };
   }
 
   /**
@@ -100,12 +101,12 @@ export class TemporaryLeases {
    * holder's lock, so that `recover` finds it after a crash between these steps. False if another
    * caller has this stack.
    */
-  async take(copy: Held): Promise<boolean> {
-    const lock = holderLockName(this.backend.base, copy.lease.holder);
-    await this.backend.setTag(lock, CREATING_STACK_TAG, copy.stack);
-    if (!(await this.backend.create(copy.stack))) return false;
-    await this.write(copy).catch(async (error: unknown) => {
-      await this.backend.removeIfEmpty(copy.stack);
+  async take(temporary: Held): Promise<boolean> {
+    const lock = holderLockName(this.backend.base, temporary.lease.holder);
+    await this.backend.setTag(lock, CREATING_STACK_TAG, temporary.stack);
+    if (!(await this.backend.create(temporary.stack))) return false;
+    await this.write(temporary).catch(async (error: unknown) => {
+      await this.backend.removeIfEmpty(temporary.stack);
       throw error;
     });
     return true;
@@ -148,8 +149,9 @@ export class TemporaryLeases {
   }
 
   /**
-   * Cleans up after the killed commands of holders without a copy, because no other command may
-   * ever run for them. It only watches at first, so that it disturbs no running command.
+   * Cleans up after the killed commands of holders without a temporary cluster, because no other
+   * command may ever run for them. It only watches at first, so that it disturbs no running
+   * command.
    */
   async releaseAbandoned(caller: HolderLockCaller, held: readonly Held[]): Promise<void> {
     const { backend } = this;
@@ -194,7 +196,10 @@ export class TemporaryLeases {
     return ownProjectCommand(`-s ${stack} copy ${verb} ${separator}${printableShellWord(holder)}`);
   }
 
-  /** Parses the tag. A damaged one is an error, because its holder would get a second copy. */
+  /**
+   * Parses the tag. A damaged one is an error, because its holder would get a second temporary
+   * cluster.
+   */
   private leaseIn(stack: string, tag: string | undefined): TemporaryLease | undefined {
     const lease = fromJson(leaseSchema, tag);
     if (lease !== undefined || tag === undefined) return lease;

@@ -46,7 +46,10 @@ async function removeListed(
 export const namesOwnTemporaryCluster = (name: string, prefix: string): boolean =>
   name === parseUrn(prefix).stack && parseTemporaryStackName(name) !== undefined;
 
-/** Erases a copy on the hosts that are not in the state. False if they have nothing of a copy. */
+/**
+ * Erases a temporary cluster on the hosts that are not in the state. False if they have nothing of
+ * it.
+ */
 export async function purgeTemporaryCluster(
   terminal: Terminal,
   stackHosts: StackHosts,
@@ -62,8 +65,8 @@ export async function purgeTemporaryCluster(
   );
   if (found.length === 0) return false;
   for (const { host, paths } of found) terminal.note(`${host}: ${paths.join(", ")}`);
-  const copy = { kind: "stack", name: stack.stack, stack: stack.stack } as const;
-  await confirmRemoval(terminal, copy, flags.confirm, stackHosts.signal);
+  const temporary = { kind: "stack", name: stack.stack, stack: stack.stack } as const;
+  await confirmRemoval(terminal, temporary, flags.confirm, stackHosts.signal);
   const hosts = found.map(({ host }) => host);
   await terminal.during(`removing ${stack.stack}`, () => removeListed(stackHosts, stack, found));
   terminal.print(`${hosts.join(", ")}: the temporary cluster ${stack.stack} was erased`);

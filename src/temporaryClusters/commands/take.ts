@@ -1,10 +1,10 @@
 /**
- * Finds the stack for `copy up`, which leases a temporary copy of the site to a holder, such as a
- * pull request. Requires the holder's lock.
+ * Finds the stack for `copy up`, which leases a temporary cluster of the site to a holder, such as
+ * a pull request. Requires the holder's lock.
  *
- * An example: `copies.count` is 3, and `pr-17` has no copy. `dev-1` exists, so it is in use.
- * `dev-2` has no stack, but a host still has its VMs, with an expired lease. So `pr-17` takes
- * `dev-2`, and erases these leftovers. Its next `copy up` only renews the lease.
+ * An example: `copies.count` is 3, and `pr-17` has no temporary cluster. `dev-1` exists, so it is
+ * in use. `dev-2` has no stack, but a host still has its VMs, with an expired lease. So `pr-17`
+ * takes `dev-2`, and erases these leftovers. Its next `copy up` only renews the lease.
  */
 import { z } from "zod";
 import { runGit } from "../../base/git";
@@ -22,7 +22,7 @@ import type { TemporaryClusterRun } from "./erase";
 import { STALE_LOCK_REMEDY } from "./leases";
 import type { Held, TemporaryLease, TemporaryStack } from "./leases";
 
-/** Extends the lease. Empties the copy first if an `up` cannot continue from what it has. */
+/** Extends the lease. Empties the cluster first if an `up` cannot continue from what it has. */
 export async function renewTemporaryLease(
   run: TemporaryClusterRun,
   own: Held,
@@ -35,15 +35,15 @@ export async function renewTemporaryLease(
     run.terminal.note(`${own.stack} is built anew: ${why}`);
     await eraseHeldCluster(run, own, { keepsNumber: true });
   }
-  const copy = { ...own, lease };
-  await run.leases.write(copy);
-  return copy;
+  const temporary = { ...own, lease };
+  await run.leases.write(temporary);
+  return temporary;
 }
 
 /**
- * Gives the holder the lowest free number. It starts again if a copy was removed meanwhile, and
- * otherwise throws with the reason why each number is taken. `used`: the stacks that are known to
- * exist.
+ * Gives the holder the lowest free number. It starts again if a temporary cluster was removed
+ * meanwhile, and otherwise throws with the reason why each number is taken. `used`: the stacks that
+ * are known to exist.
  */
 export async function leaseFreeCluster(
   run: TemporaryClusterRun,
@@ -56,14 +56,14 @@ export async function leaseFreeCluster(
   for (let number = 1; number <= count; number++) {
     const stack = temporaryStackName({ of: leases.backend.base, number });
     if (used.includes(stack)) continue;
-    const copy: Held = { stack, number, lease };
-    const obstacle = await take(run, copy).catch((error: unknown) => {
+    const temporary: Held = { stack, number, lease };
+    const obstacle = await take(run, temporary).catch((error: unknown) => {
       if (error instanceof Locked) return `${error.message}. ${STALE_LOCK_REMEDY}`;
       throw error;
     });
     if (obstacle === undefined) {
       for (const text of obstacles.values()) terminal.note(text);
-      return copy;
+      return temporary;
     }
     obstacles.set(stack, obstacle);
   }
@@ -79,30 +79,30 @@ export async function leaseFreeCluster(
 }
 
 /**
- * Tries to take one number, and erases what an earlier copy with it has left on the hosts, so that
- * the holder inherits no data. Returns the reason if the number is not free, and undefined on
- * success.
+ * Tries to take one number, and erases what an earlier temporary cluster with it has left on the
+ * hosts, so that the holder inherits no data. Returns the reason if the number is not free, and
+ * undefined on success.
  */
-async function take(run: TemporaryClusterRun, copy: Held): Promise<string | undefined> {
-  const { stack, lease } = copy;
+async function take(run: TemporaryClusterRun, temporary: Held): Promise<string | undefined> {
+  const { stack, lease } = temporary;
   const leftovers = await withTemporaryHosts(run, stack, (hosts, name) => hosts.objectsOf(name));
-  const [obstacle] = leftovers.flatMap((one) => whyLeftoversMustStay(one, copy) ?? []);
+  const [obstacle] = leftovers.flatMap((one) => whyLeftoversMustStay(one, temporary) ?? []);
   if (obstacle !== undefined) return `${stack}: ${obstacle}`;
   // With this mark, no `up` resumes the leftovers, also after a crash.
   const first: Held =
-    leftovers.length === 0 ? copy : { ...copy, lease: { ...lease, removing: true } };
+    leftovers.length === 0 ? temporary : { ...temporary, lease: { ...lease, removing: true } };
   if (!(await run.leases.take(first))) return `${stack}: another caller has just taken it`;
   if (leftovers.length === 0) return undefined;
   run.terminal.note(`${stack}: erasing what an earlier temporary cluster has left on the hosts`);
   await withTemporaryHosts(run, stack, (hosts, name) => removeTemporaryCluster(hosts, name));
-  await run.leases.write(copy);
+  await run.leases.write(temporary);
   return undefined;
 }
 
 /**
  * Tells why objects on a host must not be erased, although this backend has no stack for them:
- * their owner may use another backend. Undefined if they are of a copy whose lease has expired or
- * is this holder's.
+ * their owner may use another backend. Undefined if they are of a temporary cluster whose lease has
+ * expired or is this holder's.
  */
 export function whyLeftoversMustStay(
   leftovers: Omit<StackObjects, "machineId">,
@@ -133,7 +133,7 @@ function parseOldLease(lease: string): Pick<StackObjects, "holderSha256" | "expi
   return { holderSha256: holder === undefined ? undefined : sha256(holder), expires };
 }
 
-/** One line: who holds the copy until when, or how to remove a stack without a holder. */
+/** One line: who holds the cluster until when, or how to remove a stack without a holder. */
 export function describeLeaseHolder({ stack, lease }: TemporaryStack): string {
   if (lease !== undefined)
     return `${stack}: held by ${printableShellWord(lease.holder)} until ${lease.expires}`;
@@ -141,7 +141,10 @@ export function describeLeaseHolder({ stack, lease }: TemporaryStack): string {
   return `${stack}: a stack without a holder. If nobody needs it, run: ${remedy}`;
 }
 
-/** Asks Git a question. Undefined if it fails, because copies also work without a repository. */
+/**
+ * Asks Git a question. Undefined if it fails, because temporary clusters also work without a
+ * repository.
+ */
 async function git(cwd: string, ...args: string[]): Promise<string | undefined> {
   const result = await runGit(cwd, args).catch(() => undefined);
   return result?.code === 0 ? result.stdout.trim() : undefined;
@@ -151,9 +154,9 @@ async function git(cwd: string, ...args: string[]): Promise<string | undefined> 
 export const gitHeadCommit = (checkout: string) => git(checkout, "rev-parse", "--verify", "HEAD");
 
 /**
- * Whether the commit `before` has left the history of `now`, as after a rebase. The copy must then
- * be built anew, because `up` never pushes by force. False for a shallow clone, which cannot tell.
- * Throws if Git cannot read the history.
+ * Whether the commit `before` has left the history of `now`, as after a rebase. The temporary
+ * cluster must then be built anew, because `up` never pushes by force. False for a shallow clone,
+ * which cannot tell. Throws if Git cannot read the history.
  */
 export async function isHistoryRewritten(checkout: string, before?: string, now?: string) {
   if (before === undefined || now === undefined || before === now) return false;

@@ -1,4 +1,4 @@
-/** The names of the numbered copies of a site. Pure. */
+/** The names of the temporary clusters of a site. Pure. */
 
 /** The stack `dev-2` is `{ of: "dev", number: 2 }`. */
 export interface NumberedCluster {
@@ -8,7 +8,7 @@ export interface NumberedCluster {
 
 export const temporaryStackName = ({ of, number }: NumberedCluster): string => `${of}-${number}`;
 
-/** The copy that a stack of this name is, if its site has `copies`. */
+/** The temporary cluster that a stack of this name is, if its site has `copies`. */
 export function parseTemporaryStackName(stack: string): NumberedCluster | undefined {
   const [, of, number] = /^(.+)-([1-9]\d{0,8})$/.exec(stack) ?? [];
   return of === undefined ? undefined : { of, number: Number(number) };

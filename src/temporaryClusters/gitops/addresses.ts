@@ -1,4 +1,4 @@
-/** Finds the addresses of a tree that are the same in all copies of a site. Pure. */
+/** Finds the addresses of a tree that are the same in all temporary clusters of a site. Pure. */
 import { ipOfCidr, canonicalIp, intToIpv4, isIp } from "../../contract/ip";
 import { IP_POOL_SETTING } from "../../contract/loadBalancer";
 import type { ValueIssue } from "../../gitops/releases/fault";
@@ -19,7 +19,7 @@ export function findCommonFixedAddress(
   address: string,
   { facts }: IpInventory,
 ): ValueIssue | undefined {
-  if (!isInAllCopies(subject, address, facts)) return undefined;
+  if (!isInAllClusters(subject, address, facts)) return undefined;
   const key = facts.cluster.loadBalancer ? "cluster.loadBalancer.addresses" : "copies.addresses";
   return {
     what:
@@ -29,7 +29,7 @@ export function findCommonFixedAddress(
   };
 }
 
-/** One end that is the same in all copies is enough: their blocks then overlap there. */
+/** One end that is the same in all clusters is enough: their blocks then overlap there. */
 export function findCommonPoolBlock(
   block: IpBlock,
   pool: IpPool,
@@ -37,7 +37,7 @@ export function findCommonPoolBlock(
 ): ValueIssue | undefined {
   const { text, span } = block;
   const ends = span?.family === 4 ? [text, intToIpv4(Number(span.last))] : [text];
-  const isCommon = ends.some((end) => isInAllCopies(pool.subject, end, facts));
+  const isCommon = ends.some((end) => isInAllClusters(pool.subject, end, facts));
   if (pool.isDisabled || !isCommon) return undefined;
   return {
     what: `all ${facts.copies?.count ?? 0} temporary clusters would announce the same addresses`,
@@ -48,14 +48,14 @@ export function findCommonPoolBlock(
   };
 }
 
-/** Whether the subject has the first address of `text` in each copy, if there are several. */
-function isInAllCopies({ sources = [] }: FitSubject, text: string, facts: FitFacts): boolean {
+/** Whether the subject has the first address of `text` in each cluster, if there are several. */
+function isInAllClusters({ sources = [] }: FitSubject, text: string, facts: FitFacts): boolean {
   const [first = ""] = ipOfCidr(text).split("-");
   if ((facts.copies?.count ?? 1) < 2) return false;
   return sources.some((one) => addressesIn(commonText(one, facts)).includes(canonicalIp(first)));
 }
 
-/** The object without the variables that have another value in each copy. */
+/** The object without the variables that have another value in each temporary cluster. */
 function commonText({ made }: TreeObject, { copies, cluster, vms }: FitFacts): string {
   const own = [
     ...Object.values(copies?.addresses ?? {}),

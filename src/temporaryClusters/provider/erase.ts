@@ -25,7 +25,9 @@ import { runVmStopScript } from "../../provider/resources/vm/start";
 /** Operations of a killed `up` can still create VMs. */
 const ATTEMPTS = 3;
 
-/** The error that protects the data of a lasting stack which has the name of a copy. */
+/**
+ * The error that protects the data of a lasting stack which has the name of a temporary cluster.
+ */
 export function notTemporaryError(
   urn: string,
   { host, paths }: Pick<StackObjects, "host" | "paths">,
@@ -40,7 +42,7 @@ export function notTemporaryError(
 }
 
 /**
- * Stops the VMs of a copy, and erases all of it. Does nothing without the claim of a copy. It
+ * Stops the VMs of a temporary cluster, and erases all of it. Does nothing without its tenancy. It
  * starts again if a VM has appeared meanwhile. `listed`: as in `Scope`.
  */
 export async function eraseTemporaryCluster(

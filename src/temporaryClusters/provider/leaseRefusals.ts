@@ -1,4 +1,4 @@
-/** A copy inherits nothing, and writes no claim that blocks a lasting stack. */
+/** A temporary cluster inherits nothing, and writes no tenancy that blocks a lasting stack. */
 import { z } from "zod";
 import { ownProjectCommand } from "../../contract/commands";
 import { fromJson } from "../../contract/json";
@@ -13,7 +13,9 @@ import { tenancyText, sharedTenancyName } from "../../provider/resources/hypervi
 import { erasureScopeOfTenancy, listStack } from "../../provider/resources/hypervisor/stackObjects";
 import { notTemporaryError } from "./erase";
 
-/** Requires that a copy shares its host, and that `copyOf` of a stack never changes. */
+/**
+ * Requires that a temporary cluster shares its host, and that `copyOf` of a stack never changes.
+ */
 export function checkTenancyKind(
   { copyOf, shared }: Inputs,
   before: Inputs | undefined,
@@ -28,7 +30,10 @@ export function checkTenancyKind(
   return [{ property: "shared", reason: "must be true for a temporary cluster." }];
 }
 
-/** Refuses a copy whose VMs or backups exist already: its claim would mark them as its own. */
+/**
+ * Refuses a temporary cluster whose VMs or backups exist already: its tenancy would mark them as
+ * its own.
+ */
 export async function refuseLeaseOverOldData(
   context: Context,
   { host, wants, cluster }: Inputs,
@@ -51,7 +56,7 @@ export async function refuseLeaseOverOldData(
   });
   if (before === undefined && records.length > 0) {
     if (!claimed.hasLease) throw notTemporaryError(urn, { host, paths: records });
-    // An `up` that was killed before it could record the host has left only its claim.
+    // An `up` that was killed before it could record the host has left only its tenancy.
     const isOurs = checkOwnership(tenancyText(facts, sharedTenancyName(urn)), context) === "owned";
     if (!isOurs || records.length + backups.length > 1) throw leftOver(urn, host);
   }
@@ -75,9 +80,9 @@ function leftOver(urn: string, host: string): ProviderError {
   );
 }
 
-const anyClaim = z.object({ urn: z.string() });
+const anyTenancy = z.object({ urn: z.string() });
 
-/** Refuses a copy that could block a lasting stack without a claim. Pure. */
+/** Refuses a temporary cluster that could block a lasting stack without a tenancy. Pure. */
 export function refuseLeaseBlockingStack(
   urn: string,
   host: string,
@@ -85,9 +90,9 @@ export function refuseLeaseBlockingStack(
 ): void {
   const texts = (kind: string): string[] =>
     [...records].flatMap(([key, text]) => (key.startsWith(`${kind}/`) ? text : []));
-  const claims = texts("hosts").flatMap((text) => fromJson(anyClaim, text) ?? []);
+  const tenancies = texts("hosts").flatMap((text) => fromJson(anyTenancy, text) ?? []);
   // The memory and the addresses of such a stack are unknown, and it may not share the host.
-  const known = new Set([urn, ...claims.map((one) => one.urn)].map(urnStackPrefix));
+  const known = new Set([urn, ...tenancies.map((one) => one.urn)].map(urnStackPrefix));
   const unclaimed = texts("vms")
     .flatMap((text) => parseRecord(text)?.urn ?? [])
     .find((owner) => !known.has(urnStackPrefix(owner)));

@@ -1,4 +1,4 @@
-/** The models of the copies of a site. Each passes the rules of any site. Pure. */
+/** The models of the temporary clusters of a site. Each passes the rules of any site. Pure. */
 import type { Paths } from "../../site/flakePath";
 import type { SiteModel } from "../../site/model";
 import type { Issue } from "../../site/parse/issues";
@@ -12,8 +12,9 @@ import { beyondCount, checkAllClustersFit, checkTemporarySiteRules } from "./rul
 import { MAX_TEMPORARY_CLUSTERS } from "./schema";
 
 /**
- * Builds the model of each copy from a draft without issues. `model` is copy `number`, or else the
- * site as written. A number beyond `count` lets commands reach a copy after it was lowered.
+ * Builds the model of each temporary cluster from a draft without issues. `model` is the one with
+ * `number`, or else the site as written. A number beyond `count` lets commands reach a temporary
+ * cluster after it was lowered.
  */
 export function buildTemporaryModels(
   site: SiteDraft,
@@ -34,7 +35,7 @@ export function buildTemporaryModels(
   return model === undefined ? { issues: [beyondCount({ of, number }, count)] } : { model, copies };
 }
 
-/** Or the issues of the first copy that has some. */
+/** Or the issues of the first temporary cluster that has some. */
 function modelsUpTo(
   site: SiteDraft,
   paths: Paths,
@@ -45,14 +46,14 @@ function modelsUpTo(
   if (faults.length > 0) return { issues: faults };
   const models: SiteModel[] = [];
   for (const number of numbersUpTo(count)) {
-    const copy = { of, number };
-    const draft = resolveSiteDraft(siteFileForNumber(site, number), paths, copy);
+    const temporary = { of, number };
+    const draft = resolveSiteDraft(siteFileForNumber(site, number), paths, temporary);
     const issues = checkSiteRules(draft, checkTemporarySiteRules(draft)).map((one) => ({
       ...one,
       what: `in temporary cluster ${number}, ${one.what}`,
     }));
     if (issues.length > 0) return { issues };
-    models.push(applyTemporaryNames(copy, draftToModel(draft)));
+    models.push(applyTemporaryNames(temporary, draftToModel(draft)));
   }
   return models;
 }

@@ -1,4 +1,4 @@
-/** What the copies of a site would take from another site of the repository. Pure. */
+/** What the temporary clusters of a site would take from another site of the repository. Pure. */
 import {
   ipOfCidr,
   ipBits,
@@ -68,8 +68,13 @@ function usesOf({ vms, hypervisors, cluster, copies }: SiteModel): Use[] {
   ];
 }
 
-/** Describes the first address, name or id that both a copy and one of `others` use. */
-export function findNeighbourConflict(copies: readonly SiteModel[], others: readonly SiteModel[]) {
+/**
+ * Describes the first address, name or id that both a temporary cluster and one of `others` use.
+ */
+export function findNeighbourConflict(
+  temporaryClusters: readonly SiteModel[],
+  others: readonly SiteModel[],
+) {
   const idOf = ({ what, host = "" }: Use): string => `${what} ${host}`;
   // A setting may be the address of a load balancer.
   const mentioned = others.flatMap(({ hypervisors, vms, cluster, gitOps }) => [
@@ -82,7 +87,7 @@ export function findNeighbourConflict(copies: readonly SiteModel[], others: read
   ]);
   const uses = [...others.flatMap(usesOf), ...mentioned.map((one) => ({ what: address(one) }))];
   const taken = new Set(uses.map(idOf));
-  for (const model of copies) {
+  for (const model of temporaryClusters) {
     const use = usesOf(model).find((one) => taken.has(idOf(one)));
     if (use !== undefined) return `temporary cluster ${model.copy?.number ?? 1} gets ${use.what}`;
   }

@@ -25,7 +25,7 @@ export function compareWithOtherSites(
   const all = project === undefined ? [] : [...siteFilesByStack(project)];
   const others = new Map(all.filter(([, one]) => shownPath(one) !== file));
   if (loaded.model.copies === undefined) {
-    const taken = takenByCopies(loaded.model, others);
+    const taken = takenByTemporaryClusters(loaded.model, others);
     if (taken.length === 0) return loaded;
     return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, taken)] };
   }
@@ -39,14 +39,17 @@ export function compareWithOtherSites(
   return { ...loaded, warnings: [...loaded.warnings, ...locateSiteIssues(file, found)] };
 }
 
-/** Only warnings: a copy never blocks a lasting stack. */
-function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>): Issue[] {
+/** Only warnings: a temporary cluster never blocks a lasting stack. */
+function takenByTemporaryClusters(
+  lasting: SiteModel,
+  others: ReadonlyMap<string, string>,
+): Issue[] {
   return [...others].flatMap(([stack, file]) => {
-    const copies =
+    const temporaryClusters =
       parseTemporaryStackName(stack) === undefined && hasTemporaryClustersKey(file) === true
         ? tryLoadSites(file, stack)
         : [];
-    const clash = findNeighbourConflict(copies ?? [], [lasting]);
+    const clash = findNeighbourConflict(temporaryClusters ?? [], [lasting]);
     if (clash === undefined) return [];
     const remedy = "change it in one of the two files, unless they are in separate networks";
     return temporarySiteIssue(
@@ -58,8 +61,11 @@ function takenByCopies(lasting: SiteModel, others: ReadonlyMap<string, string>):
 }
 
 /** The stack with its own file keeps the name, because it may be a lasting one. */
-function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, string>): Issue[] {
-  return copies.flatMap(({ copy }) => {
+function takenNames(
+  temporaryClusters: readonly SiteModel[],
+  others: ReadonlyMap<string, string>,
+): Issue[] {
+  return temporaryClusters.flatMap(({ copy }) => {
     const file = copy && others.get(temporaryStackName(copy));
     if (copy === undefined || file === undefined) return [];
     const what =
@@ -71,9 +77,10 @@ function takenNames(copies: readonly SiteModel[], others: ReadonlyMap<string, st
 }
 
 /** Sites without a common host may be in separate networks with the same addresses. */
-function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, string>) {
-  const keys = new Set(copies[0]?.hypervisors.map(({ endpoint }) => endpoint.hostKey));
-  // The copies of another site may name its file too. Its own stack has the shortest name.
+function compare(temporaryClusters: readonly SiteModel[], others: ReadonlyMap<string, string>) {
+  const keys = new Set(temporaryClusters[0]?.hypervisors.map(({ endpoint }) => endpoint.hostKey));
+  // The temporary clusters of another site may name its file too. Its own stack has the shortest
+  // name.
   const longestFirst = [...others].sort(([a], [b]) => b.length - a.length);
   const stacks = new Map(longestFirst.map(([stack, file]) => [shownPath(file), stack]));
   return [...stacks].flatMap(([file, stack]) => {
@@ -87,7 +94,7 @@ function compare(copies: readonly SiteModel[], others: ReadonlyMap<string, strin
     }
     const common = models[0]?.hypervisors.filter(({ endpoint }) => keys.has(endpoint.hostKey));
     const { name } = common?.find(({ shared }) => !shared) ?? {};
-    const clash = findNeighbourConflict(copies, models);
+    const clash = findNeighbourConflict(temporaryClusters, models);
     const isNear = common?.length !== 0;
     const unless = isNear ? "" : ", unless the two sites are in separate networks";
     return [

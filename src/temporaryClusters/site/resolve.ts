@@ -1,4 +1,4 @@
-/** What the number of a copy changes in its site. Pure. */
+/** What the number of a temporary cluster changes in its site. Pure. */
 import { temporaryStackName } from "../contract/stackNames";
 import type { NumberedCluster } from "../contract/stackNames";
 import { ipOfCidr, canonicalIp, isCidr, isIp, addToIp } from "../../contract/ip";
@@ -17,7 +17,7 @@ interface OwnAddress {
   owner: string;
 }
 
-/** The addresses of copy 1. Each other copy has its own instead. */
+/** The addresses of the first temporary cluster. Each other one has its own. */
 export function firstClusterIps({ vms, cluster, copies }: SiteDraft): OwnAddress[] {
   const of = (owner: string, all: string[] | string = []): OwnAddress[] =>
     [all].flat().map((address) => ({ address: canonicalIp(address), owner }));
@@ -32,12 +32,13 @@ export function firstClusterIps({ vms, cluster, copies }: SiteDraft): OwnAddress
 export const ipOffset = ({ copies }: SiteDraft, number: number): number =>
   (number - 1) * (copies?.addressStep.value ?? 0);
 
-/** These keys describe what all copies share. */
+/** These keys describe what all temporary clusters share. */
 const SHARED = /^(ssh|hypervisors|networks\.[^.]+\.allowFrom)$|\.cidr$/;
 
 /**
- * The file as it would be written for this copy, except for the names of VMs. An address of the
- * site moves wherever it is a value, so an endpoint or a name server still means the same machine.
+ * The file as it would be written for this temporary cluster, except for the names of VMs. An
+ * address of the site moves wherever it is a value, so an endpoint or a name server still means the
+ * same machine.
  */
 export function siteFileForNumber(site: SiteDraft, number: number): Cursor {
   const own = new Set(firstClusterIps(site).map(({ address }) => address));
@@ -68,21 +69,23 @@ export function siteFileForNumber(site: SiteDraft, number: number): Cursor {
   return file.with(moved(file.value, []));
 }
 
-export const temporaryVmName = (copy: NumberedCluster, vm: string): string =>
-  `${temporaryStackName(copy)}-${vm}`;
+export const temporaryVmName = (temporary: NumberedCluster, vm: string): string =>
+  `${temporaryStackName(temporary)}-${vm}`;
 
-/** Gives the VMs and settings the copy's names. Call it after the rules, which quote the file. */
-export function applyTemporaryNames(copy: NumberedCluster, model: SiteModel): SiteModel {
+/**
+ * Gives the VMs and settings the cluster's names. Call it after the rules, which quote the file.
+ */
+export function applyTemporaryNames(temporary: NumberedCluster, model: SiteModel): SiteModel {
   const vms = model.vms.map((vm) => {
-    const name = temporaryVmName(copy, vm.name);
+    const name = temporaryVmName(temporary, vm.name);
     const volumes = vm.volumes.map((one) => ({ ...one, image: defaultImagePath(name, one.name) }));
     return { ...vm, name, nameInSite: vm.name, volumes };
   });
   const { gitOps, copies } = model;
   if (gitOps === undefined) return { ...model, vms };
-  const settings = { ...gitOps.settings, ...copies?.addresses, COPY: String(copy.number) };
+  const settings = { ...gitOps.settings, ...copies?.addresses, COPY: String(temporary.number) };
   const seeds = gitOps.seeds.map((seed) =>
-    seed.node === undefined ? seed : { ...seed, node: temporaryVmName(copy, seed.node) },
+    seed.node === undefined ? seed : { ...seed, node: temporaryVmName(temporary, seed.node) },
   );
   return { ...model, vms, gitOps: { ...gitOps, settings, seeds } };
 }

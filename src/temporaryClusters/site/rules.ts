@@ -107,7 +107,7 @@ function checkSettings({ copies, origin: { file } }: SiteDraft): Issue[] {
     );
 }
 
-/** Whether all copies up to `last` have names and addresses. Only for a site without issues. */
+/** Whether all clusters up to `last` have names and addresses. Only for a site without issues. */
 export const checkAllClustersFit = (site: SiteDraft, last: NumberedCluster): Issue[] => [
   ...checkNames(site, last),
   ...checkEndpoint(site),
@@ -145,7 +145,7 @@ function checkEndpoint(site: SiteDraft): Issue[] {
   );
 }
 
-/** The addresses that stay the same in all copies, with their owners. */
+/** The addresses that stay the same in all temporary clusters, with their owners. */
 function fixedAddresses({ hypervisors, vms, origin }: SiteDraft): Map<string, string> {
   const of = (owner: string, all: (string | undefined)[] = []): [string, string][] =>
     all.map((one = "") => [canonicalIp(ipOfCidr(one)), owner]);
@@ -164,7 +164,7 @@ function fixedAddresses({ hypervisors, vms, origin }: SiteDraft): Map<string, st
 /** Steps beyond this are not tried for the remedy. */
 const LARGEST_PROPOSAL = 256;
 
-/** At most one issue, because one edit moves the addresses of all copies. */
+/** At most one issue, because one edit moves the addresses of all temporary clusters. */
 function checkAddresses(site: SiteDraft, count: number): Issue[] {
   const faultOf = addressCheck(site);
   const fault = faultOf(count, ipOffset(site, 2));
@@ -183,7 +183,7 @@ function checkAddresses(site: SiteDraft, count: number): Issue[] {
   ];
 }
 
-/** The function finds the first copy that cannot have its addresses. */
+/** The function finds the first temporary cluster that cannot have its addresses. */
 function addressCheck(site: SiteDraft) {
   const cards = site.vms.map(({ origin }) => origin.card);
   const own = firstClusterIps(site)
@@ -219,8 +219,8 @@ function addressCheck(site: SiteDraft) {
   };
 }
 
-export function beyondCount(copy: NumberedCluster, count: number): Issue {
-  const stack = temporaryStackName(copy);
+export function beyondCount(temporary: NumberedCluster, count: number): Issue {
+  const stack = temporaryStackName(temporary);
   const remedy =
     "raise count, or remove that stack: " + pulumiCommand("destroy", "--remove", stack);
   return temporarySiteIssue(

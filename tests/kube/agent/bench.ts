@@ -66,7 +66,7 @@ export function useAgentBench() {
 
     async function backUp({ excludes = [], ...script }: Script = {}) {
       const attempt = {
-        claim: { namespace: "shop", name: "db" },
+        pvc: { namespace: "shop", name: "db" },
         tags: {},
         excludes,
         parent: undefined,

@@ -63,8 +63,8 @@ afterAll(() => {
 async function backUp(workload: Workload, restic: Restic) {
   const volumes = workload.volumes.map(({ name, directory, excludes }, index) => {
     const isReplaced = () => Promise.resolve(false);
-    const claim = { namespace: "shop", name };
-    const attempt = { claim, tags: {}, excludes, parent: undefined, isReplaced };
+    const pvc = { namespace: "shop", name };
+    const attempt = { pvc, tags: {}, excludes, parent: undefined, isReplaced };
     function save(request: PassRequest) {
       if (index === 0 && request.kind === "live") workload.enter("running");
       return saveFiles({ restic, status: () => undefined }, attempt, request);

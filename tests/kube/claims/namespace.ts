@@ -198,8 +198,8 @@ export class BackupNamespace {
       listBucketSnapshots(this.agents),
     ]);
     if (settings === undefined) throw new Error("the cluster has no bucket");
-    const claims = all.filter(({ metadata }) => metadata.namespace === this.name);
-    const { faults = [] } = judgePvcBackups({ settings, claims, volumes, snapshots }, Date.now());
+    const pvcs = all.filter(({ metadata }) => metadata.namespace === this.name);
+    const { faults = [] } = judgePvcBackups({ settings, pvcs, volumes, snapshots }, Date.now());
     const owed = judgeOwedData(await listOwedData(cluster.objects, this.name));
     const texts = [...owed, ...explainCheckFaults(faults)].map(
       ({ what, remedy }) => `${what}\n${remedy}`,

@@ -26,7 +26,7 @@ const QUOTA: Admission = { verdict: "refused", by: "quota", message: "full", web
 async function siteWithApp(site: Site) {
   const operator = await operatorOf(site);
   const owner = { apiVersion: "apps/v1", kind: "ReplicaSet", name: "web", uid: "web" };
-  let pods = [pod("web-1", { owner, node: "kw1", claims: ["data"] })];
+  let pods = [pod("web-1", { owner, node: "kw1", pvcs: ["data"] })];
   const kube = KubeClient.prototype;
   jest
     .spyOn(kube, "listPods")
@@ -123,7 +123,7 @@ const restart = (operator: ClusterOperator, meanwhile = (): unknown => undefined
     const plan = await planRestart(contextOf, resources, ["kw1"]);
     meanwhile();
     const errors = await restartVms(contextOf, plan, () => undefined);
-    return { losses: plan.claimLosses, errors: errors.map(errorText) };
+    return { losses: plan.pvcLosses, errors: errors.map(errorText) };
   });
 
 test("restart is bound to the PVCs of its plan", async () => {

@@ -114,7 +114,7 @@ describe("the end of recover", () => {
         model: { cluster: {} },
         config: parseProviderConfig(site.operator.config.now),
         signal: new AbortController().signal,
-        plan: { claims: [], facts, losses: {} },
+        plan: { pvcs: [], facts, losses: {} },
         record: { owed: [] },
       };
       const lost = await withSiteHosts(recovery, (context) => selectLostPvcs(context, recovery));

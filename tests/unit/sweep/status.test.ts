@@ -41,7 +41,7 @@ test("a site with many faults", async () => {
   machines.directories.clear();
   addClaim(machines, "wiki/pages", "kw2");
   addUpload(machines, "the bucket is full");
-  site.reads.agentAnswer = snapshotsOf({ time: hoursAgo(1), claim: "wiki/pages", volume: "lost" });
+  site.reads.agentAnswer = snapshotsOf({ time: hoursAgo(1), pvc: "wiki/pages", volume: "lost" });
   objects.all("deployments")[0].status = { observedGeneration: 1, replicas: 1 };
   const { whole, violations } = await sweepStatus(site);
   const ofBackups = [/bucket is full/, /wiki\/pages has a new volume/];

@@ -65,12 +65,12 @@ interface Check extends DailyCheckInput {
   /** It begins with what the last check has left, and each part adds to it. */
   result: BackupCheckResult;
   /** It has read today's share of the PVCs' backups, or has found damage there. */
-  hasReadClaims: boolean;
+  hasReadPvcs: boolean;
 }
 
 const PARTS: Record<string, (check: Check) => Promise<void>> = {
   "the cluster's backups": checkClusterBackups,
-  "the PVCs' backups": checkClaimBackups,
+  "the PVCs' backups": checkPvcBackups,
   "the site's backups": checkSiteBackups,
   "the members": checkMembers,
   "your URL": async ({ pingUrl, result }) => {
@@ -92,7 +92,7 @@ export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheck
     lastBackups,
     pruned,
   };
-  const check: Check = { ...input, result, hasReadClaims: false };
+  const check: Check = { ...input, result, hasReadPvcs: false };
   for (const [part, run] of Object.entries(PARTS)) {
     status(`checking ${part}`);
     const done = await takeReading(part, run(check));
@@ -101,7 +101,7 @@ export async function runDailyCheck(input: DailyCheckInput): Promise<BackupCheck
   }
   if (!result.faults.some(({ kind }) => REPEATS_SHARE.includes(kind))) result.nextShare += 1;
   // The backups rely on this fault, so an outage of the bucket must not clear it.
-  if (!check.hasReadClaims) {
+  if (!check.hasReadPvcs) {
     result.faults.unshift(...(last?.faults.filter(isPvcsDamage) ?? []));
   }
   result.faults = result.faults.slice(0, MAX_FAULTS).map(shortenCause);
@@ -115,24 +115,24 @@ const shortenCause = (fault: BackupCheckFault): BackupCheckFault =>
     ? { ...fault, cause: fault.cause.slice(0, MAX_CAUSE_LENGTH) }
     : fault;
 
-async function checkClaimBackups(check: Check): Promise<void> {
+async function checkPvcBackups(check: Check): Promise<void> {
   const { objects, restic, settings, result } = check;
   if (!(await openRepository(check, restic))) return;
   // The snapshots come first. Otherwise, a volume that is restored meanwhile has a second writer.
   const snapshots = await restic.listSnapshots();
-  const claims = await listPvcs(objects);
+  const pvcs = await listPvcs(objects);
   const volumes = await listPersistentVolumes(objects);
-  const { faults = [] } = judgePvcBackups({ settings, claims, volumes, snapshots }, Date.now());
+  const { faults = [] } = judgePvcBackups({ settings, pvcs, volumes, snapshots }, Date.now());
   const owed = (await listOwedData(objects)).map(({ claim }) => pvcTitle(claim));
   result.faults.push(
     ...owed.map((claim) => ({ kind: "unbound", claim }) as const),
     ...faults.filter((one) => !("claim" in one && owed.includes(one.claim))),
   );
   const isIntact = await readBack(check, "claims", restic, shareWords(check));
-  check.hasReadClaims = true;
+  check.hasReadPvcs = true;
   // The other cluster may be the real one, and its backups are not for this one to thin out.
   if (!isIntact || faults.some(({ kind }) => kind === "writer")) return;
-  const bound = new Set(claims.map(({ spec }) => spec.volumeName));
+  const bound = new Set(pvcs.map(({ spec }) => spec.volumeName));
   await pruneIfDue(check, "claims", restic, (all, retention) =>
     choosePvcSnapshotsToForget(all, bound, retention, Date.now()),
   );

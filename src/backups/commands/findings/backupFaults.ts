@@ -29,18 +29,18 @@ const REPAIR = `Repair the repository: ${PVC_BACKUPS_PAGE}#repair-a-damaged-repo
 const XFS = `${DOCS}/operations.md#give-local-volumes-another-disk`;
 const DUMP = `the app write a dump, and exclude its live files: ${PVC_BACKUPS_PAGE}#databases`;
 
-const backUp = (claims: readonly string[]): string =>
-  pvcsSubcommand("backup", [...new Set(claims.map((claim) => claim.replace(/\/.*/, "")))]);
+const backUp = (pvcs: readonly string[]): string =>
+  pvcsSubcommand("backup", [...new Set(pvcs.map((pvc) => pvc.replace(/\/.*/, "")))]);
 
 type AttemptResult = Pick<BackupReceipt, "result" | "fault" | "cause">;
 
-/** Explains an attempt that is not complete. `claim`: NAMESPACE/NAME. */
-export function explainBackupFault(claim: string, attempt: AttemptResult): FaultAndRemedy {
+/** Explains an attempt that is not complete. `pvc`: NAMESPACE/NAME. */
+export function explainBackupFault(pvc: string, attempt: AttemptResult): FaultAndRemedy {
   const { result, cause } = attempt;
   const [meaning, ...remedy] = describeAttempt(attempt);
   const verdict = result === "failed" ? "has failed" : "is incomplete";
-  const what = [`The last backup of ${claim} ${verdict}.`, meaning, cause];
-  const repeat = `To back it up again: ${pvcsSubcommand("backup", [claim])}`;
+  const what = [`The last backup of ${pvc} ${verdict}.`, meaning, cause];
+  const repeat = `To back it up again: ${pvcsSubcommand("backup", [pvc])}`;
   return { what: what.filter(Boolean).join("\n"), remedy: [...remedy, repeat].join("\n") };
 }
 

@@ -18,9 +18,9 @@ import type { ObservedStack } from "../../../commands/status/findings/observedSt
 
 export function findPvcBackupFaults({ apps }: ObservedStack): StackFinding[] {
   const { faults = [] } = knownValue(apps?.backups) ?? {};
-  const gone = knownRows(apps?.claims).flatMap(({ claim, data }) => (data === "gone" ? claim : []));
+  const gone = knownRows(apps?.pvcs).flatMap(({ claim, data }) => (data === "gone" ? claim : []));
   const owed = owedPvcNames(apps);
-  // claimData.ts names the cause of these faults.
+  // pvcs/commands/status/findings.ts names the cause of these faults.
   const followsFromData = (one: JudgedFault): boolean =>
     "claim" in one &&
     one.kind !== "writer" &&
@@ -39,7 +39,7 @@ export function findUnsavedPvcs({ apps, giteaClaim }: ObservedStack): StackFindi
   const backups = knownValue(apps.backups);
   const withFault = (backups?.faults ?? []).flatMap((one) => ("claim" in one ? one.claim : []));
   // `up` fills Gitea again.
-  const leftOut = [giteaClaim, ...withFault, ...knownRows(apps.excludedClaims)];
+  const leftOut = [giteaClaim, ...withFault, ...knownRows(apps.excludedPvcs)];
   const unsaved = pvcRowNames(
     joinPvcRows(apps).filter(
       ({ claim, data, state, newest }) =>

@@ -71,8 +71,8 @@ async function describeEmptyStarts(
 }
 
 async function hasItsData({ objects }: PvcWork, record: OwedRecord): Promise<boolean> {
-  const claim = await getPvc(objects, record.claim);
-  return claim !== undefined && claim.spec.volumeName === dueVolume(record);
+  const pvc = await getPvc(objects, record.claim);
+  return pvc !== undefined && pvc.spec.volumeName === dueVolume(record);
 }
 
 /** If a command was killed after all had got their data, the app may have written to that. */
@@ -90,8 +90,8 @@ async function recordAcceptance(
   hasWaited: boolean,
 ): Promise<boolean> {
   const { objects } = work;
-  const claim = await getPvc(objects, name);
-  const volumeName = claim?.spec.volumeName;
+  const pvc = await getPvc(objects, name);
+  const volumeName = pvc?.spec.volumeName;
   const volume = volumeName ? await getPersistentVolume(objects, volumeName) : undefined;
   if (volume === undefined && !hasWaited) {
     const what = `the cluster has no bound PVC ${pvcTitle(name)}`;
@@ -99,7 +99,7 @@ async function recordAcceptance(
   }
   const generation = await noteChosenVolumes(work, []);
   const accepted = { [PVC_ACCEPTED]: new Date().toISOString(), ...generation };
-  if (claim) await patchObject(objects, pvcApiPath(name), { metadata: { annotations: accepted } });
+  if (pvc) await patchObject(objects, pvcApiPath(name), { metadata: { annotations: accepted } });
   if (volume === undefined) return false;
   const { annotations: marks, creationTimestamp } = volume.metadata;
   const annotations = {

@@ -26,13 +26,13 @@ export function reportPvcBackups(terminal: Terminal, all: readonly WorkerBackups
     const { what, remedy } = explainBackupFault(outcome.claim, { ...outcome, cause });
     reportError(withRemedyBelow(what, remedy));
   }
-  for (const { claims, error } of all) {
+  for (const { pvcs, error } of all) {
     if (error === undefined) continue;
-    const left = claims.filter((claim) => !outcomes.some((one) => one.claim === claim));
+    const left = pvcs.filter((pvc) => !outcomes.some((one) => one.claim === pvc));
     reportError(`no new backup of ${shortList(MAX_NAMES, left)}: ${error.message}`);
   }
   const saved = new Set(complete.map(({ claim }) => claim));
-  return all.flatMap(({ claims }) => claims).filter((claim) => !saved.has(claim));
+  return all.flatMap(({ pvcs }) => pvcs).filter((pvc) => !saved.has(pvc));
 }
 
 const formatPause = (ms: number): string => `${(Math.ceil(ms / 100) / 10).toFixed(1)} s`;
@@ -41,7 +41,7 @@ const formatPause = (ms: number): string => `${(Math.ceil(ms / 100) / 10).toFixe
 export async function backUpPvcsAndReport(
   terminal: Terminal,
   work: PvcWork,
-  select: (claim: { metadata: PvcName }) => boolean,
+  select: (pvc: { metadata: PvcName }) => boolean,
 ): Promise<string[]> {
   return reportPvcBackups(terminal, (await backUpPvcs(work, select)) ?? []);
 }

@@ -70,9 +70,9 @@ export function pvcSnapshotsCommand(
 ): Promise<ExitCode> {
   return withBucket(terminal, flags, async (work) => {
     const { json, lines } = await (typeof name === "object"
-      ? listClaim(work, name)
+      ? listPvc(work, name)
       : name === undefined
-        ? listAllClaims(work)
+        ? listAllPvcs(work)
         : listNamespace(work, name));
     if (flags.json) printJson(terminal, json);
     else terminal.print(lines.join("\n"));
@@ -84,7 +84,7 @@ interface Listing {
   lines: string[];
 }
 
-async function listAllClaims(work: BucketWork): Promise<Listing> {
+async function listAllPvcs(work: BucketWork): Promise<Listing> {
   const claims = (await listBucketBackups(work)).map(({ name, snapshots, renamedTo }) => ({
     claim: pvcTitle(name),
     backups: snapshots.length,
@@ -100,7 +100,7 @@ async function listAllClaims(work: BucketWork): Promise<Listing> {
   return { json: { claims }, lines };
 }
 
-async function listClaim(work: BucketWork, name: PvcName): Promise<Listing> {
+async function listPvc(work: BucketWork, name: PvcName): Promise<Listing> {
   const history = await readPvcHistory(work, name);
   const backups = history.all.map((one) => ({
     ...toBackupJson(one),

@@ -82,13 +82,10 @@ export async function readNamespaceRuns(work: BucketWork, namespace: string): Pr
 /** Throws if the PVC has no backup. */
 export async function readPvcHistory(work: BucketWork, name: PvcName): Promise<PvcHistory> {
   const { objects } = work;
-  const [all, claim] = await Promise.all([
-    listBucketBackups(work),
-    objects && getPvc(objects, name),
-  ]);
+  const [all, pvc] = await Promise.all([listBucketBackups(work), objects && getPvc(objects, name)]);
   const found = all.find((one) => pvcTitle(one.name) === pvcTitle(name));
   if (found === undefined) throw noBackupError(pvcTitle(name));
-  const volumeName = claim?.spec.volumeName;
+  const volumeName = pvc?.spec.volumeName;
   const volume = objects && volumeName ? await getPersistentVolume(objects, volumeName) : undefined;
   return dividePvcHistory(found.snapshots, volume);
 }

@@ -37,21 +37,21 @@ export function pvcBackupCommand(
   names: readonly string[],
   flags: StackFlags,
 ): Promise<ExitCode> {
-  const isIn = (claim: string, name: string): boolean => `${claim}/`.startsWith(`${name}/`);
+  const isIn = (pvc: string, name: string): boolean => `${pvc}/`.startsWith(`${name}/`);
   return withPvcs(terminal, flags, async (work) => {
     await requireBucket(work);
     const results = await backUpPvcs(
       work,
       ({ metadata }) => names.length === 0 || names.some((name) => isIn(pvcTitle(metadata), name)),
     );
-    const claims = results?.flatMap((one) => one.claims) ?? [];
+    const pvcs = results?.flatMap((one) => one.pvcs) ?? [];
     const missing = reportPvcBackups(terminal, results ?? []);
-    const unmatched = names.filter((name) => !claims.some((claim) => isIn(claim, name)));
+    const unmatched = names.filter((name) => !pvcs.some((pvc) => isIn(pvc, name)));
     if (unmatched.length > 0) {
       const what = `no PVC that has a volume and is not excluded matches ${list(unmatched)}`;
       throw new CliError(what, EXIT.failed, `To list the PVCs: ${ownCommand("status")}`);
     }
-    if (claims.length === 0) terminal.print("The cluster has no PVC to back up.");
+    if (pvcs.length === 0) terminal.print("The cluster has no PVC to back up.");
     return missing.length > 0 ? EXIT.failed : EXIT.done;
   });
 }

@@ -42,7 +42,7 @@ export interface RestoreRequest {
 }
 
 export interface PvcRestore extends ChosenBackup {
-  claim: PvcName;
+  pvc: PvcName;
 }
 
 export interface RestorePlan extends NamespaceChange {
@@ -60,9 +60,9 @@ export interface RestorePlan extends NamespaceChange {
 }
 
 /** A PVC that exists, or that waits to be made again. */
-interface KnownClaim {
+interface KnownPvc {
   name: PvcName;
-  claim: KubePvc | undefined;
+  pvc: KubePvc | undefined;
   owed: OwedRecord | undefined;
   /** Its present volume, or the one that it had when its wait began. */
   volume: PersistentVolume | undefined;
@@ -76,10 +76,10 @@ export async function planRestore(
   const { namespace, names } = request;
   const known = await readNamespace(work, namespace);
   const choice = await (names.length > 0
-    ? chooseForClaims(work, request, known)
+    ? chooseForPvcs(work, request, known)
     : chooseForNamespace(work, request, known));
-  const chosen = choice.restores.map(({ claim, snapshot }) => ({
-    ...requireProvisioned(known, claim),
+  const chosen = choice.restores.map(({ pvc, snapshot }) => ({
+    ...requireProvisioned(known, pvc),
     snapshot,
   }));
   await requireRoom(work, chosen);
@@ -89,7 +89,7 @@ export async function planRestore(
     return { claim: name, source: { kind: "backup", snapshot: snapshot.id, node } as const };
   });
   const kept = known
-    .filter(({ claim }) => claim && !needsNoBackup(claim, { excludedNamespaces: [] }))
+    .filter(({ pvc }) => pvc && !needsNoBackup(pvc, { excludedNamespaces: [] }))
     .filter(({ name, owed }) => !owed && !chosen.some((one) => one.name === name));
   return {
     ...(await planNamespaceChange(work, namespace, owed)),
@@ -101,23 +101,23 @@ export async function planRestore(
   };
 }
 
-async function readNamespace(work: PvcWorkWithHosts, namespace: string): Promise<KnownClaim[]> {
+async function readNamespace(work: PvcWorkWithHosts, namespace: string): Promise<KnownPvc[]> {
   const { objects } = work;
   const [all, volumes, records] = await Promise.all([
     listPvcs(objects),
     listPersistentVolumes(objects),
     listOwedData(objects, namespace),
   ]);
-  const claims = all.filter(({ metadata }) => metadata.namespace === namespace);
-  const names = [...claims.map(({ metadata }) => metadata), ...records.map(({ claim }) => claim)];
+  const pvcs = all.filter(({ metadata }) => metadata.namespace === namespace);
+  const names = [...pvcs.map(({ metadata }) => metadata), ...records.map(({ claim }) => claim)];
   return Promise.all(
     [...new Set(names.map(({ name }) => name))].map(async (name) => {
-      const claim = claims.find(({ metadata }) => metadata.name === name);
+      const pvc = pvcs.find(({ metadata }) => metadata.name === name);
       const owed = records.find((one) => one.claim.name === name);
-      const own = owed?.former ?? claim?.spec.volumeName;
+      const own = owed?.former ?? pvc?.spec.volumeName;
       const volume = volumes.find(({ metadata }) => metadata.name === own);
       const isDataGone = volume !== undefined && (await work.isDataGone(volume));
-      return { name: { namespace, name }, claim, owed, volume, isDataGone };
+      return { name: { namespace, name }, pvc, owed, volume, isDataGone };
     }),
   );
 }
@@ -129,7 +129,7 @@ type Choice = Pick<RestorePlan, "restores"> &
 async function chooseForNamespace(
   work: PvcWorkWithHosts,
   { namespace, run: wanted }: RestoreRequest,
-  known: readonly KnownClaim[],
+  known: readonly KnownPvc[],
 ): Promise<Choice> {
   if (wanted === undefined && known.some(({ owed }) => owed)) {
     const waiting = known.flatMap(({ owed }) => owed ?? []);
@@ -140,15 +140,13 @@ async function chooseForNamespace(
   const choice = wanted ? chooseBackupRun(all, wanted) : await findRunBeforeLoss(work, all, known);
   if ("doubt" in choice) throw chooseRunError(namespace, all, choice.doubt);
   const { backups } = choice.run;
-  const present = known.filter(
-    ({ name, claim }) => backups.has(name.name) && takesNewVolume(claim),
-  );
+  const present = known.filter(({ name, pvc }) => backups.has(name.name) && takesNewVolume(pvc));
   // Throws the reason.
   if (present.length === 0)
     requireProvisioned(known, { namespace, name: [...backups.keys()][0] ?? "" });
   const restores = present.map(async ({ name }) => ({
     ...(await findBackupById(work, backups.get(name.name)?.id ?? "", name)),
-    claim: name,
+    pvc: name,
   }));
   return {
     restores: await Promise.all(restores),
@@ -168,7 +166,7 @@ const chooseRunError = (namespace: string, runs: BackupRun[], doubt: string): Pr
 async function findRunBeforeLoss(
   work: PvcWorkWithHosts,
   runs: readonly BackupRun[],
-  known: readonly KnownClaim[],
+  known: readonly KnownPvc[],
 ): Promise<ReturnType<typeof chooseBackupRun>> {
   const wanted: string[] = [];
   for (const { name, isDataGone } of known) {
@@ -186,10 +184,10 @@ async function findRunBeforeLoss(
   return run ? { run } : { doubt: "no complete run has the last backup of each lost PVC" };
 }
 
-async function chooseForClaims(
+async function chooseForPvcs(
   work: PvcWorkWithHosts,
   request: RestoreRequest,
-  known: readonly KnownClaim[],
+  known: readonly KnownPvc[],
 ): Promise<Choice> {
   const choice: Required<Pick<Choice, "restores" | "restored">> = { restores: [], restored: [] };
   for (const own of request.names) {
@@ -206,7 +204,7 @@ async function chooseForClaims(
       continue;
     }
     const backup = named ?? (await findBackupBeforeLoss(work, name, isDataGone));
-    choice.restores.push({ ...backup, claim: name });
+    choice.restores.push({ ...backup, pvc: name });
   }
   if (new Set(choice.restores.map(({ snapshot }) => snapshot.receipt?.run)).size < 2) return choice;
   const runs = await readNamespaceRuns(work, request.namespace);
@@ -261,26 +259,26 @@ function refuseUndecided(owed: OwedRecord | undefined): void {
 }
 
 /** False for a PVC that is tied to its volume, such as a share of a NAS. */
-const takesNewVolume = (claim: KubePvc | undefined): boolean =>
-  !claim || (!statesItsVolume(claim) && Boolean(claim.spec["storageClassName"]));
+const takesNewVolume = (pvc: KubePvc | undefined): boolean =>
+  !pvc || (!statesItsVolume(pvc) && Boolean(pvc.spec["storageClassName"]));
 
-const missingClaimError = (title: string): ProviderError =>
+const missingPvcError = (title: string): ProviderError =>
   new ProviderError(
     "input",
     `the cluster has no PVC ${title}`,
     `Check the name. If the tree lacks the PVC, commit it and run ${ownCommand("up")}.`,
   );
 
-function requireProvisioned(known: readonly KnownClaim[], name: PvcName): KnownClaim {
+function requireProvisioned(known: readonly KnownPvc[], name: PvcName): KnownPvc {
   const title = pvcTitle(name);
   const found = known.find((one) => one.name.name === name.name);
-  if (found === undefined) throw missingClaimError(title);
-  const { claim } = found;
-  if (claim?.spec.volumeMode === "Block") {
+  if (found === undefined) throw missingPvcError(title);
+  const { pvc } = found;
+  if (pvc?.spec.volumeMode === "Block") {
     const what = `${title} has volumeMode: Block, so it takes no files`;
     throw new ProviderError("input", what, "Restore into another PVC.");
   }
-  if (takesNewVolume(claim)) return found;
+  if (takesNewVolume(pvc)) return found;
   throw new ProviderError(
     "input",
     `${title} cannot get a new volume: it names its volume, or has no storage class`,
@@ -292,7 +290,7 @@ function requireProvisioned(known: readonly KnownClaim[], name: PvcName): KnownC
 /** An app that runs must not stop for a restore that cannot fit. The agent checks all others. */
 async function requireRoom(
   work: PvcWorkWithHosts,
-  chosen: readonly (KnownClaim & Pick<ChosenBackup, "snapshot">)[],
+  chosen: readonly (KnownPvc & Pick<ChosenBackup, "snapshot">)[],
 ): Promise<void> {
   const working = await listWorkingNodes(work.objects);
   const nodes = new Map(working.map(({ metadata }) => [metadata.name, metadata]));

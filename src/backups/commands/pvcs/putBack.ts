@@ -55,7 +55,7 @@ export async function putBackFiles(work: PvcWork, wanted: PutBack): Promise<void
 async function findWorker(work: PvcWork, name: PvcName): Promise<string> {
   const title = pvcTitle(name);
   const placed = await placePvcs(work.objects, await requireBucket(work));
-  const found = placed.find(({ claim }) => pvcTitle(claim.metadata) === title);
+  const found = placed.find(({ pvc }) => pvcTitle(pvc.metadata) === title);
   if (found?.node !== undefined) return found.node;
   const what =
     found === undefined

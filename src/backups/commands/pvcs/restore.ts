@@ -93,14 +93,14 @@ export function pvcRestoreCommand(
 
 function toRequests(names: readonly string[], flags: PvcRestoreFlags): RestoreRequest[] {
   const { to, snapshot, from } = flags;
-  const claims = names.filter((name) => name.includes("/"));
-  if ((snapshot ?? from) !== undefined && (names.length > 1 || claims.length === 0)) {
+  const pvcs = names.filter((name) => name.includes("/"));
+  if ((snapshot ?? from) !== undefined && (names.length > 1 || pvcs.length === 0)) {
     failUsage(
       "--snapshot and --from are for the backup of one PVC",
       "Pass one PVC as NAMESPACE/NAME. For a whole namespace, pass --to with a run or a time.",
     );
   }
-  if (to !== undefined && claims.length > 0) {
+  if (to !== undefined && pvcs.length > 0) {
     failUsage("--to takes a whole namespace back", "For a single PVC, pass --snapshot instead.");
   }
   const named = new Map<string, string[]>();
@@ -120,7 +120,7 @@ const describeRestoredAlready = ({ namespace, restored }: RestorePlan): string[]
 
 function describePlan(plan: RestorePlan): string {
   const { namespace, restores, run, kept, deleted, releasesVolume } = plan;
-  const heads = run ? [describeRun(namespace, run)] : restores.map(describeClaimRestore);
+  const heads = run ? [describeRun(namespace, run)] : restores.map(describePvcRestore);
   const lines = [];
   if (releasesVolume) lines.push("The present volumes are released, and not erased.");
   if (deleted.length > 0) lines.push(`Left out, because the cluster lacks it: ${list(deleted)}`);
@@ -143,10 +143,10 @@ function describeRun(namespace: string, { chosen, all }: NonNullable<RestorePlan
   return lines.join("\n  ");
 }
 
-function describeClaimRestore({ claim, from, snapshot, history }: PvcRestore): string {
+function describePvcRestore({ pvc, from, snapshot, history }: PvcRestore): string {
   const newer = history.all.length - 1 - history.all.indexOf(snapshot);
-  const origin = pvcTitle(from) === pvcTitle(claim) ? "" : ` of ${pvcTitle(from)}`;
-  const head = `${pvcTitle(claim)} gets a new volume with the marked backup${origin}:`;
+  const origin = pvcTitle(from) === pvcTitle(pvc) ? "" : ` of ${pvcTitle(from)}`;
+  const head = `${pvcTitle(pvc)} gets a new volume with the marked backup${origin}:`;
   const lines = [[head, ...describePvcHistory(history, snapshot)].join("\n")];
   if (newer > 0) lines.push(`This passes over ${plural(newer, "newer backup")}.`);
   if (isSnapshotIncomplete(snapshot)) lines.push("It lacks files, or is not of one moment.");
@@ -154,14 +154,14 @@ function describeClaimRestore({ claim, from, snapshot, history }: PvcRestore): s
   return lines.join("\n  ");
 }
 
-export function describeSettledPvc({ claim, source, replaced, lost }: SettledPvc): string[] {
+export function describeSettledPvc({ pvc, source, replaced, lost }: SettledPvc): string[] {
   const released = replaced.length === 0 ? [] : [`  Released: ${list(replaced)}`];
-  if (source.kind === "copy") return [`${claim} is on ${source.node}.`, ...released];
-  if (source.kind !== "backup") return [`${claim} has ${describeDataSource(source)}.`, ...released];
+  if (source.kind === "copy") return [`${pvc} is on ${source.node}.`, ...released];
+  if (source.kind !== "backup") return [`${pvc} has ${describeDataSource(source)}.`, ...released];
   const result =
     lost === 0
-      ? `${claim} has the data of its backup, and restic has verified it.`
-      : `${claim} lacks ${plural(lost, "path")} of its backup. restic has verified the rest.`;
+      ? `${pvc} has the data of its backup, and restic has verified it.`
+      : `${pvc} lacks ${plural(lost, "path")} of its backup. restic has verified the rest.`;
   return [result, ...released];
 }
 
@@ -215,4 +215,4 @@ function damagedBackupError(
   );
 }
 
-const toTitle = ({ claim }: PvcRestore): string => pvcTitle(claim);
+const toTitle = ({ pvc }: PvcRestore): string => pvcTitle(pvc);

@@ -63,7 +63,7 @@ async function saveCluster(context: Context): Promise<Attempt[]> {
 async function awaitVolumes(context: Context, settings: InstalledBackups): Promise<string[]> {
   for (let look = 1; ; look++) {
     const unbound = (await listPvcs(context.pool.cluster().objects(context)))
-      .filter((claim) => !claim.spec.volumeName && !needsNoBackup(claim, settings))
+      .filter((pvc) => !pvc.spec.volumeName && !needsNoBackup(pvc, settings))
       .map(({ metadata }) => pvcTitle(metadata));
     if (unbound.length === 0 || look === VOLUME_LOOKS) return unbound;
     context.status(`waiting for the volumes of ${shortList(MAX_NAMES, unbound)}`);
@@ -72,20 +72,20 @@ async function awaitVolumes(context: Context, settings: InstalledBackups): Promi
   }
 }
 
-const attemptsOnWorker = ({ claims, outcomes, error }: WorkerBackups): Attempt[] =>
-  claims.map((name) => {
+const attemptsOnWorker = ({ pvcs, outcomes, error }: WorkerBackups): Attempt[] =>
+  pvcs.map((name) => {
     const outcome = outcomes.find(({ claim }) => claim === name);
     if (outcome === undefined) return { name, cause: error?.what ?? "its worker has left it out" };
     const { result, fault, cause = fault ?? result } = outcome;
     return result === "complete" ? { name } : { name, cause };
   });
 
-async function saveClaims(context: Context, settings: InstalledBackups): Promise<Attempt[]> {
+async function savePvcs(context: Context, settings: InstalledBackups): Promise<Attempt[]> {
   const unbound = await awaitVolumes(context, settings);
   const objects = context.pool.cluster().objects(context);
   const work = { objects, agents: openBackupAgents(context), call: context };
   const attempts = ((await backUpPvcs(work, () => true)) ?? []).flatMap(attemptsOnWorker);
-  const left = unbound.filter((claim) => !attempts.some(({ name }) => name === claim));
+  const left = unbound.filter((pvc) => !attempts.some(({ name }) => name === pvc));
   return [...attempts, ...left.map((name) => ({ name, cause: "it has no volume yet" }))];
 }
 
@@ -129,9 +129,9 @@ export const firstBackupsResource: ResourceDefinition<Inputs, State> = {
       return [{ name, cause: errorText(error) }];
     };
     // The cluster comes last, so that its backup has the volumes of the PVCs.
-    const ofClaims = await saveClaims(context, settings).catch(asFailure("the PVCs"));
+    const ofPvcs = await savePvcs(context, settings).catch(asFailure("the PVCs"));
     const ofCluster = await saveCluster(within(context, CLUSTER_SECONDS)).catch(asFailure(CLUSTER));
-    report(context, wanted, [...ofCluster, ...ofClaims]);
+    report(context, wanted, [...ofCluster, ...ofPvcs]);
     return { status: "done" };
   },
 

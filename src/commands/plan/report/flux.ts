@@ -20,7 +20,7 @@ const MAX_TEXT = 600;
 export const allFluxChanges = (plan: FluxPlan | undefined): FluxChange[] =>
   plan?.kustomizations.flatMap(({ changes }) => changes) ?? [];
 
-/** The items of the overview with every loss, released volume and renamed claim. */
+/** The items of the overview with every loss, released volume and renamed PVC. */
 export function fluxDataLossItems(plan: FluxPlan | undefined): string {
   const { losses = [], released = [], advice = "" } = plan ?? {};
   const wayBack = `Their data stays. To use it again, run ${code(reattachAdvice())}`;

@@ -116,7 +116,7 @@ function warningLines(warnings: readonly PlanProblem[], paint: Paint): string[] 
   );
 }
 
-/** A list of Services or claims. */
+/** A list of Services or PVCs. */
 const MAX_TEXT = 600;
 
 type Paint = Terminal["paint"];

@@ -61,14 +61,14 @@ const orphanRow = ({ host, kind, name, text }: Orphan): string =>
 
 const orphanVm = ({ name }: Orphan): string | undefined => name.split(".")[0];
 
-/** Says how to remove the orphans, unless one of them may have the only copy of a bound claim. */
+/** Says how to remove the orphans, unless one of them may have the only copy of a bound PVC. */
 function adviseOnOrphans(stack: ObservedStack): string {
   const { orphans, apps, vms, unfinished, withoutSiteFile } = stack;
-  if (apps?.claims.isRead === false) {
+  if (apps?.pvcs.isRead === false) {
     return "Keep them for now: they may have the data of PVCs, which were not read.";
   }
-  const atRisk = knownRows(apps?.claims).filter((claim) =>
-    orphans.some((orphan) => mayHaveOnlyCopy(orphan, claim, vms)),
+  const atRisk = knownRows(apps?.pvcs).filter((pvc) =>
+    orphans.some((orphan) => mayHaveOnlyCopy(orphan, pvc, vms)),
   );
   if (atRisk.length > 0) {
     const names = shortList(MAX_FINDING_NAMES, pvcRowNames(atRisk));
@@ -90,8 +90,8 @@ function adviseOnOrphans(stack: ObservedStack): string {
   return lines.join("\n");
 }
 
-function mayHaveOnlyCopy(orphan: Orphan, claim: PvcStatus, vms: ObservedStack["vms"]): boolean {
-  const { storage, place, copy, data, lostWith } = claim;
+function mayHaveOnlyCopy(orphan: Orphan, pvc: PvcStatus, vms: ObservedStack["vms"]): boolean {
+  const { storage, place, copy, data, lostWith } = pvc;
   // Only a local volume names its VM. Any disk may belong to other storage, as an OSD does.
   if (storage !== "local") return copy !== "yes";
   // A VM with another name may have been the same node.

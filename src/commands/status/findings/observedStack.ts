@@ -65,11 +65,11 @@ export interface ObservedStack {
   disks: ImageFileSystem[];
   clusterBackups?: ClusterBackupsSeen | undefined;
   backupDuty?: ClusterBackupDuty | undefined;
-  /** Workloads that are not ready, and the data and the backups of claims. */
+  /** Workloads that are not ready, and the data and the backups of PVCs. */
   apps?: AppsStatus | undefined;
   /** NAMESPACE/NAME of the PVC of our own Gitea, which `up` fills again. */
   giteaClaim?: string | undefined;
-  /** Released volumes, and claims that are not covered yet. */
+  /** Released volumes, and PVCs that are not covered yet. */
   volumes?: Reading<RetentionStatus | undefined> | undefined;
   /** Failures that belong to none of the other fields. */
   gaps: UnreadPart[];
@@ -203,7 +203,7 @@ export function tabulateStack(
     clockOffsetMs: findSharedClockOffset(hosts),
     others: resources
       .filter(({ resource }) => !isResource(resource, "MicroVm", "K0sNode"))
-      .filter((one) => !isCalm(one.condition) && !hasNewClaims(one))
+      .filter((one) => !isCalm(one.condition) && !hasNewPvcs(one))
       .map(otherStatus),
     orphans: hosts.flatMap(({ orphans }) =>
       orphans.map((orphan) => {
@@ -239,8 +239,8 @@ export const unreadHypervisors = ({ hypervisors }: ObservedStack): string[] =>
     .filter(({ state, isEmptied }) => state !== "ok" || isEmptied)
     .map(({ name }) => name);
 
-/** A new claim is work for the next `up`, but nothing has gone wrong. */
-const hasNewClaims = ({ resource, condition }: ResourceStatus): boolean =>
+/** A new PVC is work for the next `up`, but nothing has gone wrong. */
+const hasNewPvcs = ({ resource, condition }: ResourceStatus): boolean =>
   isResource(resource, "VolumeRetention") && condition === "drifted";
 
 const listReports = ({

@@ -9,23 +9,23 @@ import type { StackFinding } from "./finding";
 import type { ObservedStack } from "./observedStack";
 
 export function findDeletedPvcs({ apps }: ObservedStack): StackFinding[] {
-  return knownRows(apps?.terminatingClaims).map(judgeClaim);
+  return knownRows(apps?.terminatingPvcs).map(judgePvc);
 }
 
-function judgeClaim({
+function judgePvc({
   claim: title,
-  maskedClaim: claim = title,
+  maskedClaim: pvc = title,
   hasVolume,
   pods,
 }: TerminatingPvc): StackFinding {
-  const [namespace = "", name = ""] = claim.split("/");
-  const what = [`The PVC ${claim} is deleted, and stays Terminating.`];
-  const remedy = hasVolume ? [keepDeletedPvcRemedy(claim)] : [];
+  const [namespace = "", name = ""] = pvc.split("/");
+  const what = [`The PVC ${pvc} is deleted, and stays Terminating.`];
+  const remedy = hasVolume ? [keepDeletedPvcRemedy(pvc)] : [];
   if (hasVolume && pods.length > 0) {
     what.push(`It loses its volume when its pods end: ${shortList(MAX_FINDING_NAMES, pods)}`);
   }
   remedy.push("To see what holds it:", `kubectl -n ${namespace} describe pvc ${name}`);
-  return asFault("data", `PVC ${claim}`, what.join("\n"), ...remedy);
+  return asFault("data", `PVC ${pvc}`, what.join("\n"), ...remedy);
 }
 
 /** One finding for each namespace that stays, and one for each other kind. */

@@ -1,4 +1,4 @@
-/** Whether the pools of Ceph find a failure domain for each copy. Pure. */
+/** Whether the pools of Ceph find a failure domain for each replica. Pure. */
 import { plural } from "../../../contract/plural";
 import { nodeLabels } from "../../../site/vm/nodeLabels";
 import { dig, listAt, textAt } from "../../tree/json";

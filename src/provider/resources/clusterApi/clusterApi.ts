@@ -127,7 +127,7 @@ export const clusterApiResource: ResourceDefinition<Inputs, State> = {
   ...declaration,
   timeoutSeconds: 180,
   immutable: {},
-  // New settings can make Flux delete claims, so an update must retain their volumes first. Older
+  // New settings can make Flux delete PVCs, so an update must retain their volumes first. Older
   // versions did not record the digests.
   settled: ({ stopped, retainsVolumes }, _state, before) =>
     (stopped === true || retainsVolumes === true) && before?.digests !== undefined

@@ -37,7 +37,7 @@ const warned = new WeakMap<HostPool, string[]>();
 export const fluxKubeApi = (context: Context) =>
   context.pool.cluster().objects(within(context, LOOK_SECONDS));
 
-/** Leaves out the health checks while `recover` has yet to restore claims. It awaits the apps. */
+/** Leaves out the health checks while `recover` has yet to restore PVCs. It awaits the apps. */
 export function fluxTroublesOfRun(
   { run }: Pick<Context, "run">,
   view: FluxView,

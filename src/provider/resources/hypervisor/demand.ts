@@ -1,8 +1,8 @@
 /**
  * Adds up what all stacks need of a host, so that a preview can refuse VMs that do not fit. Pure.
  *
- * Each stack on a shared host records a claim there: the sizes of its VMs (`wants`), and the memory
- * to leave to the host itself (the reserve).
+ * Each stack on a shared host records a tenancy there: the sizes of its VMs (`wants`), and the
+ * memory to leave to the host itself (the reserve).
  *
  * An example: a host has 64 GiB. `prod` claims 40 GiB with a reserve of 8, and `dev` claims 12 with
  * a reserve of 4. The largest reserve counts, so 64 - 40 - 12 - 8 = 4 GiB are left. If `dev` stops
@@ -34,7 +34,7 @@ type DemandInputs = MemoryReserveKeys & Pick<Inputs, "host" | "wants" | "renamed
  */
 export function collectHostDemand(facts: HostFacts, wanted: DemandInputs, urn: string): Demand {
   const { host, shared, wants, renamedVms } = wanted;
-  const claims = shared ? otherTenancies(host, facts, urn) : [];
+  const tenancies = shared ? otherTenancies(host, facts, urn) : [];
   const { yieldsToOthers } = tenancyRules(wanted);
   const own = yieldsToOthers
     ? withoutStoppedVmMemory([...wants, ...leavingVms(facts, urn, wants)], facts)
@@ -44,8 +44,8 @@ export function collectHostDemand(facts: HostFacts, wanted: DemandInputs, urn: s
   return {
     shrinksLater: !yieldsToOthers && memoryOf(own) > memoryOf(wants),
     own: withCurrentImagePaths(own, renamedVms, facts),
-    others: claims.map((one) => ({ ...one, vms: withoutStoppedVmMemory(one.vms, facts) })),
-    reserve: bindingReserve(facts, wanted, urn, claims),
+    others: tenancies.map((one) => ({ ...one, vms: withoutStoppedVmMemory(one.vms, facts) })),
+    reserve: bindingReserve(facts, wanted, urn, tenancies),
   };
 }
 

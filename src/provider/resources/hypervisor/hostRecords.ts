@@ -1,6 +1,6 @@
 /**
- * The ownership records of a host itself. An exclusive claim is hosts/host.json. A shared claim is
- * one record per stack, hosts/shared-HASH.json, with what that stack wants on the host. Pure.
+ * The ownership records of a host itself. An exclusive tenancy is hosts/host.json. A shared tenancy
+ * is one record per stack, hosts/shared-HASH.json, with what that stack wants on the host. Pure.
  */
 import { z } from "zod";
 import { sha256 } from "../../../base/hash";
@@ -36,12 +36,15 @@ const reservationsSchema = z.object({
   wants: z.array(vmReservationSchema),
   /** VMs that left the site but were still on the host when the record was written. */
   leaving: z.array(vmReservationSchema).default([]),
-  /** Empty if the site has no cluster. Claims of older versions lack it. */
+  /** Empty if the site has no cluster. Tenancies of older versions lack it. */
   cluster: z.string().optional(),
   /** The range for Services. Older releases ignore it. */
   serviceAddresses: z.array(z.ipv4()).optional(),
   virtualIp: z.ipv4().optional(),
-  /** The memory that all stacks leave to the host. Copies and older releases do not write it. */
+  /**
+   * The memory that all stacks leave to the host. Temporary clusters and older releases do not
+   * write it.
+   */
   reserveMiB: z.int().optional(),
   copy: z
     .object({
@@ -50,7 +53,7 @@ const reservationsSchema = z.object({
       clusters: z.array(nameField),
       /** Holder and expiry for messages, in base64: scripts search records for text. */
       lease: z.string(),
-      /** The same for decisions. Claims of 0.7.0 lack them. */
+      /** The same for decisions. Tenancies of 0.7.0 lack them. */
       holderSha256: z.string().optional(),
       expires: z.string().optional(),
     })
@@ -60,8 +63,8 @@ type Reservations = z.infer<typeof reservationsSchema>;
 export type TenancyTerms = Pick<Reservations, "reserveMiB" | "copy"> &
   Pick<OwnershipRecord, "onDestroy"> & { takeovers?: number };
 
-/** Both claims exist if a run was killed while it replaced one of them. */
-function ownClaimTexts(facts: HostFacts, urn: string): string[] {
+/** Both tenancies exist if a run was killed while it replaced one of them. */
+function ownTenancyTexts(facts: HostFacts, urn: string): string[] {
   return [EXCLUSIVE_TENANCY_NAME, sharedTenancyName(urn)]
     .flatMap((name) => tenancyText(facts, name) ?? [])
     .filter((text) => isOfStack(text, urn));
@@ -71,13 +74,17 @@ const takeoverCount = z.object({ takeovers: z.int() });
 
 /** How often a state that lacked the host has taken over its VMs. */
 export function recordedTakeovers(facts: HostFacts, urn: string): number {
-  const counts = ownClaimTexts(facts, urn).map((text) => fromJson(takeoverCount, text)?.takeovers);
+  const counts = ownTenancyTexts(facts, urn).map(
+    (text) => fromJson(takeoverCount, text)?.takeovers,
+  );
   return Math.max(0, ...counts.map((count) => count ?? 0));
 }
 
-/** `onDestroy` of the stack's claim. A state can be older, so it must not erase against `keep`. */
+/**
+ * `onDestroy` of the stack's tenancy. A state can be older, so it must not erase against `keep`.
+ */
 export function recordedOnDestroy(facts: HostFacts, urn: string): string | undefined {
-  const values = ownClaimTexts(facts, urn).flatMap((text) => parseRecord(text)?.onDestroy ?? []);
+  const values = ownTenancyTexts(facts, urn).flatMap((text) => parseRecord(text)?.onDestroy ?? []);
   return values.includes("keep") ? "keep" : values[0];
 }
 
@@ -91,7 +98,7 @@ export function ownSharedTenancy(facts: HostFacts, urn: string): Reservations | 
 }
 
 /**
- * The record of a shared claim. A VM that leaves the site is removed at the end of an `up`, after
+ * The record of a shared tenancy. A VM that leaves the site is removed at the end of an `up`, after
  * this record is written. Until its own record is gone, it counts as a VM of this stack.
  */
 export function makeSharedTenancy(
@@ -114,13 +121,13 @@ export function makeSharedTenancy(
   return makeOwnershipRecord(urn, { shared: true, wants, leaving, cluster, ...terms, ...claimed });
 }
 
-/** Only a site with a range claims its virtual IP, so that the claims of other sites stay. */
+/** Only a site with a range claims its virtual IP, so that the tenancies of other sites stay. */
 function claimedAddresses({ serviceAddresses, virtualIp }: ClusterAddresses): object {
   if (serviceAddresses === undefined) return {};
   return { serviceAddresses, ...(virtualIp !== undefined && { virtualIp }) };
 }
 
-/** The VMs of the stack's claim that are still on the host, but not among `wants`. */
+/** The VMs of the stack's tenancy that are still on the host, but not among `wants`. */
 export function leavingVms(facts: HostFacts, urn: string, wants: readonly VmWants[]): VmWants[] {
   const before = ownSharedTenancy(facts, urn);
   const known = new Set(wants.map(({ name }) => name));
@@ -153,19 +160,21 @@ export function leaseTerms(
   };
 }
 
-/** The reserve and the lease in the stack's own shared claim. */
+/** The reserve and the lease in the stack's own shared tenancy. */
 export function recordedTerms(facts: HostFacts, urn: string): TenancyTerms {
   const { reserveMiB, copy } = ownSharedTenancy(facts, urn) ?? {};
   return { reserveMiB, copy };
 }
 
-/** The holder and the expiry of a copy, for messages. Undefined if the stack is no copy. */
+/**
+ * The holder and the expiry of a temporary cluster, for messages. Undefined for a lasting stack.
+ */
 export function recordedLeaseText(facts: HostFacts, urn: string): string | undefined {
-  const copy = ownSharedTenancy(facts, urn)?.copy;
-  return copy && printable(Buffer.from(copy.lease, "base64").toString());
+  const temporary = ownSharedTenancy(facts, urn)?.copy;
+  return temporary && printable(Buffer.from(temporary.lease, "base64").toString());
 }
 
-/** Whether the stack's own shared claim states these wants. */
+/** Whether the stack's own shared tenancy states these wants. */
 export function tenancyMatchesWants(
   facts: HostFacts,
   urn: string,
@@ -182,9 +191,9 @@ export function tenancyMatchesWants(
 }
 
 /**
- * Whether the stack's own shared claim covers this cluster. A claim of an older version covers any
- * cluster, because it does not show whether the stack had one. Without a claim, for example after
- * `pulumi stack rename`, the last update counts: `before` is its cluster.
+ * Whether the stack's own shared tenancy covers this cluster. A tenancy of an older version covers
+ * any cluster, because it does not show whether the stack had one. Without a tenancy, for example
+ * after `pulumi stack rename`, the last update counts: `before` is its cluster.
  */
 export function tenancyCoversCluster(
   facts: HostFacts,
@@ -230,7 +239,7 @@ export function otherTenancies(
     });
 }
 
-/** The digest of all claims. host-claim.sh computes the same digest under the lock. */
+/** The digest of all tenancies. host-claim.sh computes the same digest under the lock. */
 export function tenanciesDigest(facts: Pick<HostFacts, "records">): string {
   const lines = [...facts.records]
     .filter(([key]) => key.startsWith("hosts/"))

@@ -49,12 +49,14 @@ import { refusePciDevices } from "../shared/pciDevices";
 import { refuseOldTwins } from "../../../observation/returnedHosts";
 import { ownVms } from "../../../observation/stackRecords";
 
-/** The input of the checks. `urn` distinguishes the claims of other stacks on a shared host. */
+/** The input of the checks. `urn` distinguishes the tenancies of other stacks on a shared host. */
 interface CheckInputs extends Inputs {
   urn: string;
 }
 
-/** A copy that overfills the host would make these checks fail for the other stacks. */
+/**
+ * A temporary cluster that overfills the host would make these checks fail for the other stacks.
+ */
 function modeOf({ checks, copyOf }: Inputs, check: HostCheck): HostCheckMode {
   return copyOf !== undefined && ["memory", "disk"].includes(check) ? "require" : checks[check];
 }
@@ -206,7 +208,7 @@ function explainNetworks({ host }: Inputs, state: State | undefined): string | u
 function settled(wanted: Inputs, _state: State, before: Inputs | undefined): (keyof Inputs)[] {
   const names: (keyof Inputs)[] = [];
   if (wanted.lease === undefined) names.push("lease", "leaseHolderSha256", "leaseExpires");
-  // The state of an older release lacks the virtual IP, and only a claim with a range has it.
+  // The state of an older release lacks the virtual IP, and only a tenancy with a range has it.
   if (before?.virtualIp === undefined && !wanted.serviceAddresses) names.push("virtualIp");
   return names;
 }
@@ -222,7 +224,7 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   settled,
   check: checkTenancyKind,
   mirrored: [],
-  // The claim on the host still has the old inputs.
+  // The tenancy on the host still has the old inputs.
   skipped: { ownership: "altered" },
   id: (wanted) => wanted.host,
 
@@ -302,15 +304,15 @@ export const hypervisorResource: ResourceDefinition<Inputs, State> = {
   owned: (state) => state.ownership === "owned",
 
   async converge(context, wanted, _observed, recorded, before) {
-    // The claim that a killed `up` has left can name an earlier holder.
+    // The tenancy that a killed `up` has left can name an earlier holder.
     const lease = wanted.lease ?? (before === undefined ? "" : undefined);
     const hadErase = before?.erase !== undefined;
     const found = await context.pool.get(wanted.host).read(context);
     const isTakeover =
       recorded === undefined && listTakenOverVms(context, wanted, found).length > 0;
     const takeovers = recordedTakeovers(found, context.urn) + (isTakeover ? 1 : 0);
-    const claim = { ...wanted, lease, hadErase, takeovers };
-    const claimed = await writeTenancy(context, claim, (facts) => {
+    const tenancy = { ...wanted, lease, hadErase, takeovers };
+    const claimed = await writeTenancy(context, tenancy, (facts) => {
       refuse(context, wanted, facts, recorded, before);
       requireDue(facts, wanted);
     });

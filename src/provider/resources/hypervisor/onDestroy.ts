@@ -83,7 +83,10 @@ async function confirmedErasure(
   throw new UnconfirmedLoss(`${host} keeps data that was not listed: ${pathsOf(listing)}`, remedy);
 }
 
-/** Releases the host. First erases the stack's data, for a copy or with `onDestroy: erase`. */
+/**
+ * Releases the host. First erases the stack's data, for a temporary cluster or with
+ * `onDestroy: erase`.
+ */
 export async function releaseOrEraseHost(
   context: Context,
   wanted: Inputs,

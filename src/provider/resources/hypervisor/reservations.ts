@@ -55,8 +55,8 @@ export function withCurrentImagePaths(
 }
 
 /**
- * The wants without the memory of a stopped cluster. A stack records its claim before it stops its
- * VMs. So with `facts`, a VM counts until it is off, and does not start with the host.
+ * The wants without the memory of a stopped cluster. A stack records its tenancy before it stops
+ * its VMs. So with `facts`, a VM counts until it is off, and does not start with the host.
  */
 export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFacts): VmWants[] {
   return vms.map((vm) => {
@@ -66,7 +66,7 @@ export function withoutStoppedVmMemory(vms: readonly VmWants[], facts?: HostFact
   });
 }
 
-/** The stack of a claim for messages, with the holder and the expiry of its lease. */
+/** The stack of a tenancy for messages, with the holder and the expiry of its lease. */
 export function tenantText({ urn, lease }: Pick<StackReservations, "urn" | "lease">): string {
   return describeStack(urn) + leaseNote(lease);
 }

@@ -53,7 +53,7 @@ export interface StackObjects {
   hasLease: boolean;
   /** For messages: `held by "HOLDER" until TIME`, or empty. */
   lease: string;
-  /** The fields of the lease. Absent without a holder, and in a claim of 0.7.0. */
+  /** The fields of the lease. Absent without a holder, and in a tenancy of 0.7.0. */
   holderSha256?: string | undefined;
   expires?: string | undefined;
   /** Its data and its records. Never empty. */
@@ -114,9 +114,9 @@ export async function eraseStackData(context: Context, name: string, scope: Scop
 }
 
 /**
- * The scope that the stack's claim on the host gives: its VMs, also those being removed, and its
- * clusters. It is complete for a copy, which writes its claim before anything else, and removes it
- * last.
+ * The scope that the stack's tenancy on the host gives: its VMs, also those being removed, and its
+ * clusters. It is complete for a temporary cluster, which writes its tenancy before anything else,
+ * and removes it last.
  */
 export function erasureScopeOfTenancy(facts: HostFacts, urn: string): Scope {
   const { copy, wants = [], leaving = [] } = ownSharedTenancy(facts, urn) ?? {};

@@ -61,23 +61,23 @@ import type { ClusterAddresses, StackReservations } from "./reservations";
 import { PollAgain, poll } from "../../../base/wait";
 
 /**
- * How often this stack decides again because another stack changed its claim. One stack wins each
- * round, and all copies of a site can come up at once.
+ * How often this stack decides again because another stack changed its tenancy. One stack wins each
+ * round, and all temporary clusters of a site can come up at once.
  */
 const CLAIM_ATTEMPTS = 70;
 
 type TenancyState = Pick<State, "ownership">;
 
-/** The claim that a stack wants on the host. */
+/** The tenancy that a stack wants on the host. */
 export type Tenancy = MemoryReserveKeys &
   ClusterAddresses &
   Pick<Inputs, "host" | "wants" | "cluster" | "lease" | "leaseHolderSha256" | "leaseExpires">;
 
-/** A claim to write. `hadErase`: the last update had `onDestroy: erase`. */
-type NewHostClaim = Tenancy & Pick<Inputs, "erase"> & { hadErase: boolean; takeovers: number };
+/** A tenancy to write. `hadErase`: the last update had `onDestroy: erase`. */
+type NewTenancy = Tenancy & Pick<Inputs, "erase"> & { hadErase: boolean; takeovers: number };
 
-/** `onDestroy` for the claim. A stack that has never asked for an erasure records none. */
-function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): string | undefined {
+/** `onDestroy` for the tenancy. A stack that has never asked for an erasure records none. */
+function onDestroyOfTenancy(facts: HostFacts, urn: string, wanted: NewTenancy): string | undefined {
   if (wanted.erase !== undefined) return "erase";
   // Older releases have recorded `erase` only in the state.
   return wanted.hadErase || recordedOnDestroy(facts, urn) !== undefined ? "keep" : undefined;
@@ -87,9 +87,9 @@ function onDestroyToClaim(facts: HostFacts, urn: string, wanted: NewHostClaim): 
 const termsOf = (facts: HostFacts, urn: string, wanted: Tenancy): TenancyTerms =>
   leaseTerms(facts, urn, wanted) ?? { reserveMiB: hostReserveMiB(facts, wanted) };
 
-/** Other terms are no drift, because older claims have none. Each update writes them. */
-function hasTerms(facts: HostFacts, urn: string, wanted: NewHostClaim): boolean {
-  if (recordedOnDestroy(facts, urn) !== onDestroyToClaim(facts, urn, wanted)) return false;
+/** Other terms are no drift, because older tenancies have none. Each update writes them. */
+function hasTerms(facts: HostFacts, urn: string, wanted: NewTenancy): boolean {
+  if (recordedOnDestroy(facts, urn) !== onDestroyOfTenancy(facts, urn, wanted)) return false;
   if (recordedTakeovers(facts, urn) !== wanted.takeovers) return false;
   if (!wanted.shared) return true;
   return JSON.stringify(recordedTerms(facts, urn)) === JSON.stringify(termsOf(facts, urn, wanted));
@@ -103,7 +103,7 @@ function names(wanted: Tenancy, urn: string): { name: string; outdated: string }
     : { name: EXCLUSIVE_TENANCY_NAME, outdated: shared };
 }
 
-function claimOf(facts: HostFacts, owner: Owner, wanted: Tenancy): Ownership {
+function tenancyOwnership(facts: HostFacts, owner: Owner, wanted: Tenancy): Ownership {
   const { urn } = owner;
   const { name, outdated } = names(wanted, urn);
   const found = checkOwnership(tenancyText(facts, name), owner);
@@ -125,9 +125,9 @@ export function tenancyState(
   wanted: Tenancy,
   recorded: TenancyState | undefined,
 ): TenancyState {
-  const claim = claimOf(facts, owner, wanted);
-  const asBefore = claim === "missing" && recorded?.ownership === OWNERSHIP_UNCLAIMED;
-  return { ownership: asBefore ? OWNERSHIP_UNCLAIMED : claim };
+  const ownership = tenancyOwnership(facts, owner, wanted);
+  const asBefore = ownership === "missing" && recorded?.ownership === OWNERSHIP_UNCLAIMED;
+  return { ownership: asBefore ? OWNERSHIP_UNCLAIMED : ownership };
 }
 
 export function tenancyDrift(state: TenancyState): string[] {
@@ -136,7 +136,7 @@ export function tenancyDrift(state: TenancyState): string[] {
 
 /**
  * Refuses a machine that is in the site under two names, and a host of another stack. `before`: the
- * claim of the last update.
+ * tenancy of the last update.
  */
 export function refuseTakenHost(
   context: Context,
@@ -156,7 +156,7 @@ export function refuseTakenHost(
         "If the machines are clones, give each its own machine-id.",
     );
   }
-  refuseOtherNames(context, wanted, claimOf(facts, context, wanted));
+  refuseOtherNames(context, wanted, tenancyOwnership(facts, context, wanted));
   const others = otherTenancies(host, facts, context.urn);
   if (!wanted.shared) {
     refuseShared(host, others);
@@ -172,7 +172,7 @@ export function refuseTakenHost(
 
 /**
  * Warns if another stack on a shared host has a cluster of the same name. Older versions allowed
- * that, and a cluster cannot change its name. `before`: the claim of the last update.
+ * that, and a cluster cannot change its name. `before`: the tenancy of the last update.
  */
 export function warnOfSameClusterName(
   { log, urn }: Context,
@@ -201,7 +201,7 @@ function refuseShared(host: string, others: readonly StackReservations[]): void 
   );
 }
 
-/** `found`: the ownership of the claim. */
+/** `found`: the ownership of the tenancy. */
 function refuseOtherNames({ urn }: Context, { host, shared }: Tenancy, found: string): void {
   const former = ownerNameInStack(found, urn);
   const ofThisStack =
@@ -265,20 +265,23 @@ export function refuseEmptiedHost(
 }
 
 /**
- * Records the claim. `decide` throws if the facts do not allow it. Under the lock, the host
- * compares the current claims with the claims that `decide` saw. If another stack was faster, this
- * stack decides again.
+ * Records the tenancy. `decide` throws if the facts do not allow it. Under the lock, the host
+ * compares the current tenancies with the tenancies that `decide` saw. If another stack was faster,
+ * this stack decides again.
  */
 export async function writeTenancy(
   context: Context,
-  wanted: NewHostClaim,
+  wanted: NewTenancy,
   decide: (facts: HostFacts) => void,
 ): Promise<HostFacts> {
   const host = context.pool.get(wanted.host);
   return poll({ attempts: CLAIM_ATTEMPTS }, async () => {
     const facts = await host.read(context);
     decide(facts);
-    if (claimOf(facts, context, wanted) === "owned" && hasTerms(facts, context.urn, wanted)) {
+    if (
+      tenancyOwnership(facts, context, wanted) === "owned" &&
+      hasTerms(facts, context.urn, wanted)
+    ) {
       return facts;
     }
     return host.operate(context, claimOperation(context, wanted, facts)).catch((error: unknown) => {
@@ -288,10 +291,10 @@ export async function writeTenancy(
   });
 }
 
-function claimOperation(context: Context, wanted: NewHostClaim, facts: HostFacts) {
+function claimOperation(context: Context, wanted: NewTenancy, facts: HostFacts) {
   const { urn, workSeconds: seconds } = context;
   const { name, outdated } = names(wanted, urn);
-  const onDestroy = onDestroyToClaim(facts, urn, wanted);
+  const onDestroy = onDestroyOfTenancy(facts, urn, wanted);
   const { takeovers } = wanted;
   const terms = { ...termsOf(facts, urn, wanted), onDestroy, takeovers };
   const record = wanted.shared
@@ -310,7 +313,7 @@ export function hasOwnTenancy(owner: Owner, facts: HostFacts): boolean {
   );
 }
 
-/** Removes the stack's claim from the host. A reinstalled machine has none. */
+/** Removes the stack's tenancy from the host. A reinstalled machine has none. */
 export async function releaseTenancy(context: Context, hostName: string): Promise<void> {
   const host = context.pool.get(hostName);
   const facts = await host.read(context);

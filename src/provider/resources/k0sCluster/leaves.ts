@@ -123,7 +123,7 @@ async function checkData({ context, call, observed, nodes }: Leaves): Promise<vo
       (one) => !hasBoundPvc(one) && FORMER_RECLAIM_LABEL in one.metadata.labels,
     );
     const data = {
-      claims: bound.map(({ spec }) => podName(spec.claimRef)),
+      pvcs: bound.map(({ spec }) => podName(spec.claimRef)),
       former: [...new Set(released.map(({ spec }) => podName(spec.claimRef)))],
       released: released.map(({ metadata }) => metadata.name),
       osds: leaver.pods.filter(({ labels }) => labels["app"] === "rook-ceph-osd").map(podName),
@@ -152,13 +152,13 @@ async function checkDataWithoutNode(
   await refuseLeaveWithData(context, call, leaver, own);
 }
 
-/** What only one node has: bound claims, released volumes with their former claims, and OSDs. */
-type NodeData = Record<"claims" | "former" | "released" | "osds", string[]>;
+/** What only one node has: bound PVCs, released volumes with their former PVCs, and OSDs. */
+type NodeData = Record<"pvcs" | "former" | "released" | "osds", string[]>;
 
 /** One warning for a node on a forgotten hypervisor, from which nothing can be copied. */
-function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData): string[] {
+function describeLoss({ name, host }: Named, { pvcs, former, osds }: NodeData): string[] {
   const parts = [
-    ...(claims.length === 0 ? [] : [`the data of the PVCs ${list(claims)}`]),
+    ...(pvcs.length === 0 ? [] : [`the data of the PVCs ${list(pvcs)}`]),
     ...(former.length === 0 ? [] : [`the released volumes of ${list(former)}`]),
     ...(osds.length === 0 ? [] : [`the replicas of Ceph in ${list(osds)}`]),
   ];
@@ -169,7 +169,7 @@ function describeLoss({ name, host }: Named, { claims, former, osds }: NodeData)
   ];
 }
 
-function describeLeave({ name }: Named, { claims, former, released, osds }: NodeData): string[] {
+function describeLeave({ name }: Named, { pvcs, former, released, osds }: NodeData): string[] {
   const texts: string[] = [];
   if (former.length > 0) {
     texts.push(
@@ -177,8 +177,8 @@ function describeLeave({ name }: Named, { claims, former, released, osds }: Node
         `  If you do not need them, erase them first: ${ownCommand(`purge ${released.join(" ")}`)}`,
     );
   }
-  if (claims.length > 0) {
-    texts.push(`${name} leaves with the local volumes of the PVCs ${list(claims)}`);
+  if (pvcs.length > 0) {
+    texts.push(`${name} leaves with the local volumes of the PVCs ${list(pvcs)}`);
   }
   if (osds.length > 0) {
     texts.push(

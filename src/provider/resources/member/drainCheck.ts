@@ -129,7 +129,7 @@ export async function listVolumesUnderBudgets(
   pods: readonly Pod[],
   budgets: readonly DisruptionBudget[],
 ): Promise<PersistentVolume[]> {
-  const isNeeded = pods.some((pod) => pod.claims && budgetsOf(pod, budgets).length > 0);
+  const isNeeded = pods.some((pod) => pod.pvcs && budgetsOf(pod, budgets).length > 0);
   return isNeeded ? api.listVolumes() : [];
 }
 

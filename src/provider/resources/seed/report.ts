@@ -65,7 +65,7 @@ export async function explainSeedChange(
   const old = await parseManifests(seen.release?.manifest ?? "", wanted.namespace);
   refuseOmittingKinds(wanted, rendered.leftOut, isUpgrade ? old : []);
   await askCluster(context, whole, seen.release, rendered.manifests);
-  if (isUpgrade) warnOfDeletedClaims(context, wanted, old, rendered.manifests);
+  if (isUpgrade) warnOfDeletedPvcs(context, wanted, old, rendered.manifests);
   const remarks = await remarksOnRendered(context, wanted, whole, rendered);
   const changes = await changeLines(context, wanted, old, rendered.manifests);
   return [titleOf(step, chart, seen), ...remarks, ...changes].join("\n");
@@ -106,7 +106,7 @@ async function askCluster(
   reportRefusals(context, name, found.map(judged));
 }
 
-function warnOfDeletedClaims(
+function warnOfDeletedPvcs(
   context: Context,
   { releaseName }: Inputs,
   before: readonly Manifest[],

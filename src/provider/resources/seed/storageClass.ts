@@ -1,6 +1,6 @@
 /**
- * The StorageClass of Gitea's first claim. It must not belong to Ceph by default, because Flux
- * manages Ceph and reads from Gitea. The class of a claim cannot change.
+ * The StorageClass of Gitea's first PVC. It must not belong to Ceph by default, because Flux
+ * manages Ceph and reads from Gitea. The class of a PVC cannot change.
  */
 import { z } from "zod";
 import { helmMerge, parseValues } from "../../../contract/json";
@@ -12,8 +12,8 @@ import type { Context } from "../../lifecycle/resource";
 import { withFirstValues } from "./state";
 import type { Inputs, SeenSeed } from "./state";
 
-/** The values of a chart that creates a claim, with the defaults of Gitea's. */
-const claiming = z.object({
+/** The values of a chart that creates a PVC, with the defaults of Gitea's. */
+const pvcValues = z.object({
   persistence: z.object({
     enabled: z.literal(true).optional(),
     create: z.literal(true).optional(),
@@ -21,10 +21,10 @@ const claiming = z.object({
     storageClass: z.string(),
   }),
 });
-const claim = z.object({ spec: z.object({ storageClassName: z.string().default("") }) });
+const pvc = z.object({ spec: z.object({ storageClassName: z.string().default("") }) });
 
 /**
- * Before the first installation, puts into `firstValues` the class of a claim that exists. Without
+ * Before the first installation, puts into `firstValues` the class of a PVC that exists. Without
  * any class, it names the default one. `seen`: undefined if the cluster does not exist yet.
  */
 export async function withStorageClass(
@@ -35,13 +35,13 @@ export async function withStorageClass(
   const { firstValues, releaseName, namespace, cluster } = wanted;
   if (firstValues === undefined || seen?.release !== undefined) return wanted;
   const values = parseValues(withFirstValues(wanted, undefined).values);
-  const persistence = claiming.safeParse(values).data?.persistence;
+  const persistence = pvcValues.safeParse(values).data?.persistence;
   if (persistence === undefined) return wanted;
   const objects = seen && context.pool.releases().cluster.objects(context);
   const path = `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${persistence.claimName}`;
   const storageClass = await withKubeErrors(releaseName, cluster, async () => {
     const existing = await objects?.get(path);
-    if (existing !== undefined) return claim.parse(existing).spec.storageClassName;
+    if (existing !== undefined) return pvc.parse(existing).spec.storageClassName;
     if (persistence.storageClass !== "") return persistence.storageClass;
     const found = objects && (await findDefaultStorageClass(objects));
     const isCeph = String(found?.["provisioner"]).endsWith(".csi.ceph.com");

@@ -42,22 +42,19 @@ export function warnOfAddOnDamage(
   const say = (faults: string[], ...lines: string[]): void => {
     if (faults.length > 0) warnOfFault(context, `${name}: ${faults.join("; ")}`, ...lines);
   };
-  const ofClaims = (objects: readonly Manifest[], text: string): string[] =>
+  const ofPvcs = (objects: readonly Manifest[], text: string): string[] =>
     objects.filter(isPvc).map((one) => `${kubeTitle(one)} ${text}`);
   say(
     [...are(missing, "missing"), ...are(stopped, "scaled to 0")],
     ...remedy,
-    ...ofClaims(missing, "comes back empty. If its volume was retained, bind a PVC to it first."),
+    ...ofPvcs(missing, "comes back empty. If its volume was retained, bind a PVC to it first."),
     ...missing
       .filter(({ kind }) => WITH_POOLS.includes(kind))
       .map((one) => `${kubeTitle(one)} may come back without its data.`),
   );
   say(
     are(ending, "being deleted"),
-    ...ofClaims(
-      ending,
-      "goes with its data when its pod ends. Copy the data, then delete the pod.",
-    ),
+    ...ofPvcs(ending, "goes with its data when its pod ends. Copy the data, then delete the pod."),
     "An object can be restored only when it is gone. kubectl describe shows its finalizers.",
   );
   say(
@@ -80,8 +77,8 @@ export function unreadyWorkloads(workloads: readonly KubeObject[], down = 0): Un
 }
 
 /**
- * Warns of unready workloads, with the causes from pods, claims and events. Does not wait. While a
- * node is down, it names that node instead: `remedy` would undo a change, or replace a claim.
+ * Warns of unready workloads, with the causes from pods, PVCs and events. Does not wait. While a
+ * node is down, it names that node instead: `remedy` would undo a change, or replace a PVC.
  * A recovery gets no warning: it has deleted the lost nodes, and its ending judges each workload.
  */
 export async function warnOfUnready(

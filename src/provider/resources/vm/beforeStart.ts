@@ -33,7 +33,7 @@ export async function refuseVmConflicts(
     ![undefined, "", wanted.address].includes(had?.address);
   if (["start", "restart"].includes(effect)) await refusePciDevices(context, wanted.host, [wanted]);
   if (isCold && observed !== undefined) await refuseWriters(context, facts, wanted.host, name);
-  // Only VMs of this host are in a nat network, and their claims cover them.
+  // Only VMs of this host are in a nat network, and their tenancies cover them.
   const isPrivate = wanted.card?.network?.kind === "nat";
   if (wanted.address === "" || isPrivate || !(isCold || isReaddressed)) return;
   const addresses = wanted.card?.addresses.map(ipOfCidr) ?? [wanted.address];

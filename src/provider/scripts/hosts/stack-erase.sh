@@ -1,7 +1,7 @@
 # needs: begin stack-objects guards image-use
 # Erases what a stack has left on this host, after its VMs were removed. Each record goes after its
-# object, and the claim goes last, so that an interrupted run continues.
-# p_claim: the name of the stack's shared claim
+# object, and the tenancy goes last, so that an interrupted run continues.
+# p_claim: the name of the stack's shared tenancy
 # p_released: yes if a destroy has released this host, and no longer has the lock of the stack
 
 # Prints the directories of the stack's other operations.
@@ -145,7 +145,7 @@ erase_stack() {
   [ "${p_released:-}" = yes ] || lock 6 claims
   working
   journal "releasing this host"
-  for claim in $(own "$STATE"/hosts/*.new "$STATE"/hosts/*.json); do rm -f "$claim"; done
+  for tenancy in $(own "$STATE"/hosts/*.new "$STATE"/hosts/*.json); do rm -f "$tenancy"; done
 }
 
 await_operations

@@ -85,7 +85,7 @@ is_in_service() {
   [ -e "$STATE/vms/$1.json" ] || grep -Eqs '"phase":"(ready|growing)"' "$STATE/volumes/$1".*.json
 }
 
-# A stack without a claim has left data here, and maybe backups of a cluster with any name.
+# A stack without a tenancy has left data here, and maybe backups of a cluster with any name.
 has_destroyed_stack() {
   for left in $(others "$STATE"/shares/*.json "$STATE"/volumes/*.json); do
     its=$(sed -n 's/.*\(urn:pulumi:[^:]*::[^:]*::\).*/\1/p' "$left")
@@ -94,12 +94,12 @@ has_destroyed_stack() {
   return 1
 }
 
-# has_own_backups CLUSTER: backups have no record. The claim of an older release names no cluster,
+# has_own_backups CLUSTER: backups have no record. The tenancy of an older release names no cluster,
 # so it can mean any, but not that of a copy, which began without backups.
 has_own_backups() {
-  for claim in $(others "$STATE"/hosts/*.json); do
-    if grep -Fq "\"cluster\":\"$1\"" "$claim"; then return 1; fi
-    [ "$p_copy" = yes ] || grep -Fq '"cluster":' "$claim" || return 1
+  for tenancy in $(others "$STATE"/hosts/*.json); do
+    if grep -Fq "\"cluster\":\"$1\"" "$tenancy"; then return 1; fi
+    [ "$p_copy" = yes ] || grep -Fq '"cluster":' "$tenancy" || return 1
   done
   if [ "$p_copy" = no ] && has_destroyed_stack; then return 1; fi
   [ -z "$(others "$STATE/clusters/$1.json")" ]

@@ -30,7 +30,7 @@ survey_machine() {
 }
 
 # What the stacks on this host claim, and how much of that is in use now.
-survey_claims() {
+survey_tenancies() {
   say records grep -H '' "$STATE"/*/*.json
   say networks cat /etc/microvm-networks.json
   say resident resident_memory
@@ -126,7 +126,7 @@ if [ -n "$p_ask" ]; then
   ask_lan
 else
   survey_machine
-  survey_claims
+  survey_tenancies
   survey_network
   survey_system
   survey_login

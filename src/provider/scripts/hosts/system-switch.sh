@@ -14,11 +14,11 @@ require_nixos() {
 }
 
 # The site's Hypervisor claims the host only after the switch.
-require_no_foreign_claim() {
-  for claim in "$STATE"/hosts/*.json; do
-    [ -e "$claim" ] || continue
-    case $p_shared:${claim##*/} in yes:shared-*) continue ;; esac
-    owner=$(urn_of "$claim")
+require_no_foreign_tenancy() {
+  for tenancy in "$STATE"/hosts/*.json; do
+    [ -e "$tenancy" ] || continue
+    case $p_shared:${tenancy##*/} in yes:shared-*) continue ;; esac
+    owner=$(urn_of "$tenancy")
     case $owner in
       '' | "$p_stack"*) ;;
       *) fail owned "this host belongs to $owner" \
@@ -117,7 +117,7 @@ activate() {
 
 switch_system() {
   require_ours "$record" "the NixOS system of this host"
-  require_no_foreign_claim
+  require_no_foreign_tenancy
   require_nixos
   if awaits_login; then
     restart_timers

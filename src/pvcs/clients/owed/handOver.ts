@@ -51,7 +51,7 @@ import { BOUND_BY_CONTROLLER } from "./savedPvc";
 /** What one round has read of an owed PVC. */
 interface Pair {
   record: OwedRecord;
-  claim: KubePvc | undefined;
+  pvc: KubePvc | undefined;
   volume: PersistentVolume;
   /** The other volumes that have or had this PVC. */
   others: PersistentVolume[];
@@ -71,7 +71,7 @@ export async function handOverOwedData(
   let pairs: Pair[] = [];
   await repeatRounds(work, records[0]?.claim.namespace ?? "", async () => {
     pairs = (await readPairs(objects, withVolume)).filter(
-      ({ record, claim }) => claim !== undefined || (record.saved && !unmade.has(record)),
+      ({ record, pvc }) => pvc !== undefined || (record.saved && !unmade.has(record)),
     );
     return bindTogether(objects, pairs, unmade);
   });
@@ -95,20 +95,20 @@ async function readPairs(objects: KubeRestClient, records: readonly OwedRecord[]
         const remedy = `To choose a backup: ${ownCommand(`pvc list ${record.claim.namespace}`)}`;
         throw new ProviderError("input", `the volume that ${title} waits for is deleted`, remedy);
       }
-      const claim = await getPvc(objects, record.claim);
-      if (claim !== undefined && mustReplacePvc(claim, due)) {
+      const pvc = await getPvc(objects, record.claim);
+      if (pvc !== undefined && mustReplacePvc(pvc, due)) {
         const what = `the PVC ${title} has changed meanwhile; no volume is lost`;
         throw new ProviderError("stale", what, "Repeat the command.");
       }
       const others = all.filter((one) => one !== volume && pvcTitle(one.spec.claimRef) === title);
-      return { record, claim, volume, others };
+      return { record, pvc, volume, others };
     }),
   );
 }
 
 /** Kubernetes has matched them. It cannot complete that itself while the record exists. */
-const isMatched = ({ claim, volume }: Pair): boolean =>
-  claim?.metadata.uid === volume.spec.claimRef.uid;
+const isMatched = ({ pvc, volume }: Pair): boolean =>
+  pvc?.metadata.uid === volume.spec.claimRef.uid;
 
 /** No PVC takes a step before all have taken the previous one. */
 async function bindTogether(
@@ -126,11 +126,11 @@ async function bindTogether(
     if (!(await reserveVolume(objects, volume, others, record.claim))) areReserved = false;
   }
   if (!areReserved) return "waiting for Kubernetes to reserve the volumes";
-  const unbound = pairs.filter((pair) => !isMatched(pair) || pair.claim?.status.phase !== "Bound");
-  for (const { record, claim, volume } of unbound) {
+  const unbound = pairs.filter((pair) => !isMatched(pair) || pair.pvc?.status.phase !== "Bound");
+  for (const { record, pvc, volume } of unbound) {
     const { name } = volume.metadata;
-    if (claim?.spec.volumeName === "") await pointClaimAtVolume(objects, claim, name);
-    if (!claim && !(await createSavedClaim(objects, record, name))) unmade.add(record);
+    if (pvc?.spec.volumeName === "") await pointPvcAtVolume(objects, pvc, name);
+    if (!pvc && !(await createSavedPvc(objects, record, name))) unmade.add(record);
   }
   return unbound.length === 0 ? undefined : "waiting for Kubernetes to bind the PVCs";
 }
@@ -146,10 +146,10 @@ export async function reserveVolume(
   objects: KubeRestClient,
   volume: PersistentVolume,
   others: readonly PersistentVolume[],
-  claim: PvcName,
+  pvc: PvcName,
 ): Promise<boolean> {
   const owner = pvcTitle(volume.spec.claimRef);
-  const isMoving = owner !== pvcTitle(claim);
+  const isMoving = owner !== pvcTitle(pvc);
   const { resourceVersion, annotations } = volume.metadata;
   const isCurrent = !isMoving && isPvReserved(volume) && PV_REATTACHING in annotations;
   if (!isCurrent) {
@@ -161,8 +161,8 @@ export async function reserveVolume(
       metadata: { resourceVersion, annotations: { ...marks, ...moved } },
       spec: {
         claimRef: {
-          namespace: claim.namespace,
-          name: claim.name,
+          namespace: pvc.namespace,
+          name: pvc.name,
           uid: null,
           resourceVersion: null,
         },
@@ -182,7 +182,7 @@ export async function reserveVolume(
 }
 
 /** Returns false if nothing was saved, or the namespace is gone. Flux or Helm must then do it. */
-async function createSavedClaim(
+async function createSavedPvc(
   objects: KubeRestClient,
   { claim, saved }: OwedRecord,
   volumeName: string | undefined,
@@ -199,7 +199,7 @@ async function createSavedClaim(
 }
 
 /** With `volumeName`, Kubernetes binds a reserved volume of any size and class. */
-async function pointClaimAtVolume(
+async function pointPvcAtVolume(
   objects: KubeRestClient,
   { metadata }: KubePvc,
   volumeName: string,
@@ -219,9 +219,9 @@ async function giveFieldsBack(objects: KubeRestClient, record: OwedRecord): Prom
 
 /** Step 3. */
 async function finishBinding(objects: KubeRestClient, pair: Pair): Promise<void> {
-  const { record, claim, volume, others } = pair;
+  const { record, pvc, volume, others } = pair;
   const { name, annotations: marks } = volume.metadata;
-  const managers = claim?.metadata.managedFields.map(({ manager }) => manager);
+  const managers = pvc?.metadata.managedFields.map(({ manager }) => manager);
   if (managers?.includes(OWN_FIELD_MANAGER)) await giveFieldsBack(objects, record);
   const { former = name } = record;
   if (former !== name) {
@@ -235,7 +235,7 @@ async function finishBinding(objects: KubeRestClient, pair: Pair): Promise<void>
     [PV_REATTACHING]: null,
     [RESTORING_PVC]: null,
     [REATTACHED]: "true",
-    ...(hadOther && { [PVC_DATA_SINCE]: claim?.metadata.creationTimestamp }),
+    ...(hadOther && { [PVC_DATA_SINCE]: pvc?.metadata.creationTimestamp }),
   };
   await patchObject(objects, pvApiPath(volume), { metadata: { annotations } });
 }
@@ -243,7 +243,7 @@ async function finishBinding(objects: KubeRestClient, pair: Pair): Promise<void>
 /** Helm would not make it again. */
 async function remakeWithoutVolume(objects: KubeRestClient, record: OwedRecord): Promise<void> {
   try {
-    if (await createSavedClaim(objects, record, undefined)) await giveFieldsBack(objects, record);
+    if (await createSavedPvc(objects, record, undefined)) await giveFieldsBack(objects, record);
   } catch (error) {
     // A StatefulSet or Flux has made it first.
     if (!isConflict(error)) throw error;

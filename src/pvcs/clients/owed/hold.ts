@@ -34,11 +34,11 @@ import { toSavedPvc } from "./savedPvc";
 /** The pods that keep one of these PVCs of a namespace from going. Holders are among them. */
 export async function listPodsHolding(
   objects: ObjectApi,
-  claims: readonly PvcName[],
+  pvcs: readonly PvcName[],
 ): Promise<Pod[]> {
-  if (claims[0] === undefined) return [];
-  const pods = (await objects.list(podsApiPath(claims[0].namespace))).map(parsePod);
-  return pods.filter((pod) => claims.some((one) => holdsPvc(pod, { name: pvcTitle(one) })));
+  if (pvcs[0] === undefined) return [];
+  const pods = (await objects.list(podsApiPath(pvcs[0].namespace))).map(parsePod);
+  return pods.filter((pod) => pvcs.some((one) => holdsPvc(pod, { name: pvcTitle(one) })));
 }
 
 /** Whether the PVC must be made again, because it has another volume or is being deleted. */
@@ -72,34 +72,34 @@ export async function beginHold(
 ): Promise<Waiting> {
   const { objects } = work;
   const all = await listOwedData(objects, namespace);
-  const leaving = await selectLeavingClaims(
+  const leaving = await selectLeavingPvcs(
     objects,
     all.filter((one) => isNamed(one, names)),
   );
   if (leaving.size === 0) return undefined;
-  const claims = [...leaving.values()].map(({ metadata }) => metadata);
-  const pods = await listPodsHolding(objects, claims);
+  const pvcs = [...leaving.values()].map(({ metadata }) => metadata);
+  const pods = await listPodsHolding(objects, pvcs);
   refuseUnlistedPods(pods, listed);
   if (await oweSiblingsTheirVolumes(work, pods, all))
     return beginHold(work, namespace, listed, names);
-  for (const [record, claim] of leaving) await keepClaim(objects, record, claim);
-  for (const claim of claims.filter(({ deletionTimestamp }) => !deletionTimestamp)) {
-    await objects.delete(pvcApiPath(claim), claim.uid);
+  for (const [record, pvc] of leaving) await keepPvc(objects, record, pvc);
+  for (const pvc of pvcs.filter(({ deletionTimestamp }) => !deletionTimestamp)) {
+    await objects.delete(pvcApiPath(pvc), pvc.uid);
   }
   // The scheduler gives no node to a pod whose PVC is being deleted.
   for (const { name, uid } of pods) await objects.delete(`${podsApiPath(namespace)}/${name}`, uid);
   return `waiting for the pods of ${namespace} to end`;
 }
 
-async function selectLeavingClaims(
+async function selectLeavingPvcs(
   objects: ObjectApi,
   records: readonly OwedRecord[],
 ): Promise<Map<OwedRecord, KubePvc>> {
-  const claims = await Promise.all(records.map(({ claim }) => getPvc(objects, claim)));
+  const pvcs = await Promise.all(records.map(({ claim }) => getPvc(objects, claim)));
   const leaving = new Map<OwedRecord, KubePvc>();
   for (const [index, record] of records.entries()) {
-    const claim = claims[index];
-    if (claim && mustReplacePvc(claim, dueVolume(record))) leaving.set(record, claim);
+    const pvc = pvcs[index];
+    if (pvc && mustReplacePvc(pvc, dueVolume(record))) leaving.set(record, pvc);
   }
   return leaving;
 }
@@ -128,12 +128,12 @@ async function oweSiblingsTheirVolumes(
 }
 
 /** Step 1. A PVC without a volume is no loss, and its successor would be the same. */
-async function keepClaim(objects: ObjectApi, record: OwedRecord, claim: KubePvc): Promise<void> {
-  const { volumeName } = claim.spec;
+async function keepPvc(objects: ObjectApi, record: OwedRecord, pvc: KubePvc): Promise<void> {
+  const { volumeName } = pvc.spec;
   if (volumeName === "") return;
   const volume = await getPersistentVolume(objects, volumeName);
   if (volume !== undefined && !hasRetainPolicy(volume)) await setRetainPolicy(objects, volume);
   if (record.saved?.spec["volumeName"] === volumeName) return;
   const former = record.former ?? volumeName;
-  await updateOwedData(objects, record, { former, saved: toSavedPvc(claim) });
+  await updateOwedData(objects, record, { former, saved: toSavedPvc(pvc) });
 }

@@ -47,8 +47,8 @@ export interface OwedRecord extends OwedData {
   stored: { uid: string; resourceVersion: string };
 }
 
-const recordName = (claim: PvcName): string => `owed-${sha256(pvcTitle(claim)).slice(0, 20)}`;
-const recordPath = (claim: PvcName): string => `${OWED_DATA_API}/${recordName(claim)}`;
+const recordName = (pvc: PvcName): string => `owed-${sha256(pvcTitle(pvc)).slice(0, 20)}`;
+const recordPath = (pvc: PvcName): string => `${OWED_DATA_API}/${recordName(pvc)}`;
 
 function parseRecord({ metadata }: KubeObject): OwedRecord {
   const { name, uid, resourceVersion, annotations } = metadata;
@@ -74,9 +74,9 @@ export async function listOwedData(objects: ObjectApi, namespace?: string): Prom
 
 export async function getOwedData(
   objects: ObjectApi,
-  claim: PvcName,
+  pvc: PvcName,
 ): Promise<OwedRecord | undefined> {
-  const found = await objects.get(recordPath(claim));
+  const found = await objects.get(recordPath(pvc));
   return found && parseRecord(found);
 }
 
@@ -184,8 +184,8 @@ function toBinding(owed: OwedData): object {
 }
 
 /** The PVC's namespace may not exist yet, so a dry run for a volume tests the binding. */
-function awaitEnforcement({ objects, call }: OwedWork, claim: PvcName): Promise<void> {
-  const name = pvcTitle(claim);
+function awaitEnforcement({ objects, call }: OwedWork, pvc: PvcName): Promise<void> {
+  const name = pvcTitle(pvc);
   const spec = { capacity: { storage: "1" }, accessModes: ["ReadWriteOnce"], nfs: NOWHERE };
   const late = new ProviderError(
     "deadline",
@@ -193,7 +193,7 @@ function awaitEnforcement({ objects, call }: OwedWork, claim: PvcName): Promise<
     "Enable its admission plugin ValidatingAdmissionPolicy, and repeat the command.",
   );
   return poll({ ...within(call, ENFORCE_SECONDS), name, pauseMs: 100 }, () =>
-    objects.createAsDryRun(PV_API, { metadata: { name: recordName(claim) }, spec }).then(
+    objects.createAsDryRun(PV_API, { metadata: { name: recordName(pvc) }, spec }).then(
       () => new PollAgain(late),
       (error: unknown) => {
         if (!(error instanceof ApiFailure) || !error.message.includes(POLICY)) throw error;

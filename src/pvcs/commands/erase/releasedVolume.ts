@@ -66,7 +66,7 @@ function inUse(volume: PersistentVolume): ProviderError {
   const { name } = volume.metadata;
   const { claimRef } = volume.spec;
   if (isPvReserved(volume)) {
-    // No claim has this UID, so Kubernetes releases the volume.
+    // No PVC has this UID, so Kubernetes releases the volume.
     const patch = '{"spec":{"persistentVolumeReclaimPolicy":"Retain","claimRef":{"uid":"none"}}}';
     return new ProviderError(
       "input",

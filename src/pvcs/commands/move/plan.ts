@@ -64,21 +64,21 @@ export async function planPvcMoves(
   const moves: PvcMove[] = [];
   // The loop also visits the PVCs that it adds.
   for (const [title, name] of wanted) {
-    for (const other of (await findAppOfPvc(objects, name)).claims) {
+    for (const other of (await findAppOfPvc(objects, name)).pvcs) {
       const sibling = { namespace: name.namespace, name: other };
       if (!wanted.has(pvcTitle(sibling))) wanted.set(pvcTitle(sibling), sibling);
     }
     if (isOnItsWay(owed, title, target)) continue;
-    const claim = await getPvc(objects, name);
-    const volume = volumes.find(({ metadata }) => metadata.name === claim?.spec.volumeName);
+    const pvc = await getPvc(objects, name);
+    const volume = volumes.find(({ metadata }) => metadata.name === pvc?.spec.volumeName);
     const node = volume && localVolumeNode(volume, nodes);
-    if (claim === undefined || volume === undefined || node === undefined) {
+    if (pvc === undefined || volume === undefined || node === undefined) {
       if (!names.includes(name)) continue;
       const what = `the cluster has no PVC ${title} with a volume on the disk of one worker`;
       throw new ProviderError("input", what, `To list the PVCs: ${ownCommand("status")}`);
     }
     if (node === target.metadata.name) continue;
-    moves.push(await planMove(work, { claim, volume, node }, target));
+    moves.push(await planMove(work, { pvc, volume, node }, target));
   }
   const needs = moves.map(({ source, sizeKiB }) => ({ ...stagingDirectory(source), sizeKiB }));
   const remedy = `Choose another worker, or grow its volume: ${DOCS}/operations.md#grow-a-volume`;
@@ -115,17 +115,17 @@ function isOnItsWay(owed: readonly OwedData[], title: string, target: KubeObject
 
 async function planMove(
   work: PvcWorkWithHosts,
-  { claim, volume, node }: { claim: KubePvc; volume: PersistentVolume; node: string },
+  { pvc, volume, node }: { pvc: KubePvc; volume: PersistentVolume; node: string },
   target: KubeObject,
 ): Promise<PvcMove> {
-  const title = pvcTitle(claim.metadata);
-  const of = { volume: volume.metadata.name, node, path: requireMovablePath(claim, volume) };
+  const title = pvcTitle(pvc.metadata);
+  const of = { volume: volume.metadata.name, node, path: requireMovablePath(pvc, volume) };
   const { usedKiB } = await measureGuestDirectory(work.call, reachDirectory(work, of));
   if (usedKiB === undefined) {
     const what = `the data of ${title} is out of reach: ${of.path} on ${node}`;
     throw new ProviderError("input", what, `For the cause: ${ownCommand("status")}`);
   }
-  const { exists, spec } = await findAppOfPvc(work.objects, claim.metadata);
+  const { exists, spec } = await findAppOfPvc(work.objects, pvc.metadata);
   // A nodeSelector that names the present worker can change only after the move.
   const { nodeSelector = {}, ...rules } = spec;
   const obstacle = exists ? findAppObstacle(rules, target) : undefined;
@@ -134,7 +134,7 @@ async function planMove(
   const name = `pvc-${randomUUID()}`;
   const path = posix.join(posix.dirname(of.path), name);
   return {
-    claim: claim.metadata,
+    claim: pvc.metadata,
     source: { kind: "copy", volume: name, node: target.metadata.name, path, of },
     sizeKiB: usedKiB,
     unmetSelectors: Object.entries(nodeSelector)
@@ -154,14 +154,14 @@ function unusableTargetError(title: string, node: string, obstacle: string): Pro
   );
 }
 
-function requireMovablePath(claim: KubePvc, { spec }: PersistentVolume): string {
-  const title = pvcTitle(claim.metadata);
-  if (isScratchPvc(claim)) {
+function requireMovablePath(pvc: KubePvc, { spec }: PersistentVolume): string {
+  const title = pvcTitle(pvc.metadata);
+  if (isScratchPvc(pvc)) {
     throw new ProviderError("input", `${title} ends with its pod or job`, "Leave it out.");
   }
   const path = spec.local?.path ?? "";
   const isDirectory = spec.volumeMode !== "Block" && isProvisionedName(posix.basename(path));
-  if (isDirectory && !statesItsVolume(claim)) return path;
+  if (isDirectory && !statesItsVolume(pvc)) return path;
   throw new ProviderError(
     "input",
     `${title} cannot move: it names its volume, or that is no directory of a provisioner`,

@@ -37,8 +37,8 @@ import { refuseMove } from "./choice";
 
 const PROVISIONED_BY = "pv.kubernetes.io/provisioned-by";
 const OPENEBS = "openebs.io/local";
-/** No claim has this UID, so Kubernetes calls the volume released. */
-const NO_CLAIM = "00000000-0000-0000-0000-000000000000";
+/** No PVC has this UID, so Kubernetes calls the volume released. */
+const NO_PVC = "00000000-0000-0000-0000-000000000000";
 
 export interface Adoption extends Pick<VolumeDirectory, "volume" | "node" | "path"> {
   claim: PvcName;
@@ -68,7 +68,7 @@ export async function findAdoption(
     const isFound = search.directories.some(({ volume }) => volume === volumeName);
     if (!isFound && volumeName !== name) return undefined;
     const directory = requireOneDirectory(search, volumeName);
-    return { ...directory, claim: wanted ?? lost?.metadata ?? refuseWithoutClaim(name) };
+    return { ...directory, claim: wanted ?? lost?.metadata ?? refuseWithoutPvc(name) };
   }
   const isMove = wanted !== undefined && pvcTitle(wanted) !== name;
   const volume = named.find((one) => named.length === 1 || (isVolumeBound(one) && !isMove));
@@ -82,7 +82,7 @@ export async function findAdoption(
   };
 }
 
-function refuseWithoutClaim(name: string): never {
+function refuseWithoutPvc(name: string): never {
   const remedy = `Name its PVC: ${ownCommand(`reattach ${name} --pvc NAMESPACE/NAME`)}`;
   throw new ProviderError("input", `the cluster does not know the PVC of ${name}`, remedy);
 }
@@ -160,7 +160,7 @@ function volumeForDirectory(
     spec: {
       accessModes: spec["accessModes"],
       capacity: resources.parse(spec["resources"]).requests,
-      claimRef: { namespace, name, uid: NO_CLAIM },
+      claimRef: { namespace, name, uid: NO_PVC },
       local: { path },
       nodeAffinity: { required: { nodeSelectorTerms: [{ matchExpressions: [onNode] }] } },
       persistentVolumeReclaimPolicy: "Retain",

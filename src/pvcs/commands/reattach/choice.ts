@@ -22,7 +22,7 @@ import { describeVolume, hasNoData, rankVolumes } from "./contents";
 import type { VolumeContents } from "./contents";
 
 export interface VolumeWish {
-  /** NAMESPACE/CLAIM, or the name of a volume. */
+  /** NAMESPACE/NAME, or the name of a volume. */
   name: string;
   /** The PVC that gets the volume. Default: the one that had it. */
   claim?: PvcName | undefined;
@@ -56,9 +56,9 @@ export function choosePvToAttach(facts: VolumeFacts, wish: VolumeWish): Persiste
 }
 
 /** A repeated command finds the volume that it has moved. `refuseMove` judges a bound one. */
-function listVolumesToMove({ all }: VolumeFacts, name: string, claim: PvcName): PersistentVolume[] {
+function listVolumesToMove({ all }: VolumeFacts, name: string, pvc: PvcName): PersistentVolume[] {
   const named = pvsNamed(all, name).filter(({ spec }) => spec.claimRef.name !== "");
-  const moved = pvsNamed(all, pvcTitle(claim)).filter(
+  const moved = pvsNamed(all, pvcTitle(pvc)).filter(
     ({ metadata }) => metadata.annotations[MOVED_FROM] === name,
   );
   return [moved, named.filter(isVolumeReleased)].find(({ length }) => length > 0) ?? named;
@@ -80,8 +80,8 @@ function listOwnVolumes(facts: VolumeFacts, name: string): PersistentVolume[] {
   const { name: own, annotations, creationTimestamp } = current.metadata;
   const replaced = released.filter(({ metadata }) => metadata.annotations[REPLACED_BY] === own);
   const others = released.filter((one) => !replaced.includes(one));
-  const isLosingClaim = deleted.includes(current.spec.claimRef.uid);
-  if (isLosingClaim) return hasNoData(current, contents) ? [current, ...others] : [current];
+  const isLosingPvc = deleted.includes(current.spec.claimRef.uid);
+  if (isLosingPvc) return hasNoData(current, contents) ? [current, ...others] : [current];
   // A restore makes the newest volume. The command then undoes that restore.
   const undoesRestore =
     RESTORED_SNAPSHOT in annotations &&
@@ -92,17 +92,17 @@ function listOwnVolumes(facts: VolumeFacts, name: string): PersistentVolume[] {
   return isDone ? [current] : others;
 }
 
-/** Throws if the volume belongs to another claim that still needs it. */
-export function refuseMove(volume: PersistentVolume, claim: PvcName): void {
+/** Throws if the volume belongs to another PVC that still needs it. */
+export function refuseMove(volume: PersistentVolume, pvc: PvcName): void {
   const { name } = volume.metadata;
   const { claimRef } = volume.spec;
   const owner = pvcTitle(claimRef);
-  if (owner === pvcTitle(claim) || isVolumeReleased(volume) || isReservedByReattach(volume)) return;
+  if (owner === pvcTitle(pvc) || isVolumeReleased(volume) || isReservedByReattach(volume)) return;
   const retain = hasRetainPolicy(volume) ? "" : `${retainCommand(name)} && `;
   throw new ProviderError(
     "input",
     `the volume ${name} belongs to the PVC ${owner}, and is not released`,
-    `To copy its last backup: ${ownCommand(`pvc restore ${pvcTitle(claim)} --from ${owner}`)}\n  ` +
+    `To copy its last backup: ${ownCommand(`pvc restore ${pvcTitle(pvc)} --from ${owner}`)}\n  ` +
       "Or, if no app needs that PVC, release its volume, and repeat the command: " +
       `${retain}kubectl delete pvc -n ${claimRef.namespace} ${claimRef.name}`,
   );
@@ -113,7 +113,7 @@ const retainCommand = (volume: string): string =>
 
 /** Throws if the volume cannot become that of the PVC. */
 export function refuseUnfitVolume(
-  { volume, claim }: { volume: PersistentVolume; claim: KubePvc | undefined },
+  { volume, pvc }: { volume: PersistentVolume; pvc: KubePvc | undefined },
   claimName: PvcName,
   owed: readonly OwedData[],
 ): void {
@@ -136,15 +136,15 @@ export function refuseUnfitVolume(
       `If its provisioner has not begun, stop that with: ${retainCommand(name)}`,
     );
   }
-  if (claim === undefined) return;
-  const { volumeMode, volumeName } = claim.spec;
+  if (pvc === undefined) return;
+  const { volumeMode, volumeName } = pvc.spec;
   const instead = (line: string): string =>
     `Write ${line} in the manifest of the PVC, and delete the PVC. Then repeat the command.`;
   if (volumeMode !== volume.spec.volumeMode) {
     const what = `the PVC ${wanted} has another volumeMode than the volume ${name}`;
     throw new ProviderError("input", what, instead(`volumeMode: ${volume.spec.volumeMode}`));
   }
-  if (statesItsVolume(claim) && volumeName !== name) {
+  if (statesItsVolume(pvc) && volumeName !== name) {
     const what = `the PVC ${wanted} asks for the volume ${volumeName}`;
     throw new ProviderError("input", what, instead(`volumeName: ${name}`));
   }

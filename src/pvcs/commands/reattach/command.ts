@@ -1,4 +1,4 @@
-/** `pulumi-microvm reattach NAME...`: gives released volumes or directories to claims. */
+/** `pulumi-microvm reattach NAME...`: gives released volumes or directories to PVCs. */
 import { parseUrn } from "../../../base/urn";
 import { noteChosenVolumes } from "../../../backups/commands/pvcs/generation";
 import { openBackupAgents } from "../../../backups/observation/agent";
@@ -46,11 +46,11 @@ export function reattachCommand(
     const { stack } = parseUrn(context.urn);
     const question = `Restart them in the stack ${stack}?`;
     const confirm = async (
-      claim: string,
+      pvc: string,
       pods: readonly Pod[],
       isDeleted: boolean,
     ): Promise<void> => {
-      terminal.note(restartText(`${claim} of ${stack}`, pods, isDeleted));
+      terminal.note(restartText(`${pvc} of ${stack}`, pods, isDeleted));
       const agrees = flags.yes || (await askYesNo(question, "Pass --yes.", false, context.signal));
       if (!agrees) throw new CliError("no pod was restarted", EXIT.usage);
     };
@@ -83,15 +83,15 @@ export function reattachCommand(
   });
 }
 
-function restartText(claim: string, pods: readonly Pod[], isDeleted: boolean): string {
+function restartText(pvc: string, pods: readonly Pod[], isDeleted: boolean): string {
   const lines = pods.map(({ name, controller }) =>
     controller !== undefined
       ? `  ${name}`
       : `  ${name} (it has no controller, so it does not come back)`,
   );
   const first = isDeleted
-    ? `The PVC ${claim} is being deleted. Its volume is retained now, and gets a new PVC.`
-    : `The PVC ${claim} has another volume now, which is not erased.`;
+    ? `The PVC ${pvc} is being deleted. Its volume is retained now, and gets a new PVC.`
+    : `The PVC ${pvc} has another volume now, which is not erased.`;
   return [`${first} These pods restart:`, ...lines].join("\n");
 }
 
@@ -100,24 +100,21 @@ function describeResults(
   results: readonly AttachedVolume[],
 ): Omit<Ending, "before"> {
   const done = results.map((result) => describeOutcome(stack, result)).join(". ");
-  const reserved = results.filter(({ isBound }) => !isBound).map(({ claim }) => claim);
+  const reserved = results.filter(({ isBound }) => !isBound).map(({ pvc }) => pvc);
   const bound = results.filter(({ isBound }) => isBound);
   const attached: PlannedEffects = bound.length === 0 ? {} : planToAttach(bound);
-  const isClaimChangePlanned = (claim: string, change: PvcChange): boolean =>
-    reserved.includes(claim) || attached.isClaimChangePlanned?.(claim, change) === true;
+  const isPvcChangePlanned = (pvc: string, change: PvcChange): boolean =>
+    reserved.includes(pvc) || attached.isPvcChangePlanned?.(pvc, change) === true;
   return {
     words: { good: `${done}.`, done, details: results.flatMap(describeDetails) },
-    planned: { ...attached, isClaimChangePlanned },
+    planned: { ...attached, isPvcChangePlanned },
   };
 }
 
-const describeOutcome = (
-  stack: string,
-  { volume, size, claim, isBound }: AttachedVolume,
-): string =>
+const describeOutcome = (stack: string, { volume, size, pvc, isBound }: AttachedVolume): string =>
   isBound
-    ? `The PVC ${claim} of ${stack} has the volume ${volume} (${size})`
-    : `The volume ${volume} is reserved for the next PVC ${claim} of ${stack}`;
+    ? `The PVC ${pvc} of ${stack} has the volume ${volume} (${size})`
+    : `The volume ${volume} is reserved for the next PVC ${pvc} of ${stack}`;
 
 function describeDetails({ size, isBound, replaced }: AttachedVolume): string[] {
   if (isBound) return replaced.length === 0 ? [] : [`Kept as released: ${list(replaced)}`];

@@ -48,7 +48,7 @@ export interface ReattachDialog {
    * Called once, before a change that ends pods. Throws to refuse. `isDeleted`: the PVC has the
    * volume now, and is being deleted.
    */
-  confirm: (claim: string, pods: readonly Pod[], isDeleted: boolean) => Promise<void>;
+  confirm: (pvc: string, pods: readonly Pod[], isDeleted: boolean) => Promise<void>;
   status: (text: string) => void;
   /** Absent: the data is known to be there. */
   isDataGone?: (volume: PersistentVolume) => Promise<boolean>;
@@ -59,7 +59,7 @@ export interface ReattachDialog {
 export interface AttachedVolume {
   volume: string;
   size: string;
-  claim: string;
+  pvc: string;
   /** False: there is no such PVC, and the volume is reserved for the next one. */
   isBound: boolean;
   /** The volumes that the PVC had in between, except those whose data is gone. */
@@ -94,17 +94,17 @@ export async function reattachVolumes(
   const listed: string[] = [];
   const open: Attachment[] = [];
   for (const one of planned) {
-    const claim = await getPvc(objects, one.claim);
-    const isReplaced = claim !== undefined && mustReplacePvc(claim, dueVolume(one));
-    if (isReplaced) listed.push(...(await ask(objects, claim, one, { ...dialog, listed })));
-    const lacksIt = claim ? isReplaced || claim.status.phase !== "Bound" : one.saved !== undefined;
+    const pvc = await getPvc(objects, one.claim);
+    const isReplaced = pvc !== undefined && mustReplacePvc(pvc, dueVolume(one));
+    if (isReplaced) listed.push(...(await ask(objects, pvc, one, { ...dialog, listed })));
+    const lacksIt = pvc ? isReplaced || pvc.status.phase !== "Bound" : one.saved !== undefined;
     if (lacksIt || (await getOwedData(objects, one.claim))) open.push(one);
   }
   const ended = await handOver(work, open, listed);
   const reserved: Pairing[] = [];
   for (const one of planned) {
     if ((await getPvc(objects, one.claim)) !== undefined) continue;
-    await reserveForNextClaim(work, one);
+    await reserveForNextPvc(work, one);
     reserved.push(one);
   }
   const all = await listPersistentVolumes(objects);
@@ -132,13 +132,13 @@ async function planAttachment(
   const { name: volume } = found.metadata;
   const { claimRef } = found.spec;
   const name = wish.claim ?? claimRef;
-  const claim = await getPvc(objects, name);
-  if (claim?.metadata.uid !== claimRef.uid) {
-    refuseUnfitVolume({ volume: found, claim }, name, await listOwedData(objects));
+  const pvc = await getPvc(objects, name);
+  if (pvc?.metadata.uid !== claimRef.uid) {
+    refuseUnfitVolume({ volume: found, pvc }, name, await listOwedData(objects));
     if (isVolumeReleased(found) && (await dialog.isDataGone?.(found))) {
       throw new ProviderError("input", `no worker has the data of the volume ${volume}`, REJOIN);
     }
-    if (!isPvReserved(found) || claim) await refuseVolumeWithoutNode(objects, found, REJOIN);
+    if (!isPvReserved(found) || pvc) await refuseVolumeWithoutNode(objects, found, REJOIN);
   }
   const saved = pvcTitle(claimRef) === pvcTitle(name) ? readSavedPvc(found) : undefined;
   return { claim: name, volume, source: { kind: "volume", volume }, saved };
@@ -148,12 +148,12 @@ async function findVolumeToAttach(
   objects: KubeRestClient,
   request: VolumeWish & ReattachDialog,
 ): Promise<PersistentVolume> {
-  const [all, deletedClaims, owed] = await Promise.all([
+  const [all, deletedPvcs, owed] = await Promise.all([
     listPersistentVolumes(objects),
     listDeletedPvcs(objects),
     listOwedData(objects),
   ]);
-  const deleted = deletedClaims.map(({ uid }) => uid);
+  const deleted = deletedPvcs.map(({ uid }) => uid);
   const named = pvsNamed(all, request.name);
   const observed = named.length > 1 ? await request.observeContents?.(named) : undefined;
   const contents: VolumeContents = observed ?? new Map();
@@ -219,7 +219,7 @@ async function handOver(
 }
 
 /** Nothing has to be at hand when that PVC comes, so its wait ends too. */
-async function reserveForNextClaim(work: OwedWork, { claim, volume }: Pairing): Promise<void> {
+async function reserveForNextPvc(work: OwedWork, { claim, volume }: Pairing): Promise<void> {
   const { objects } = work;
   await repeatRounds(work, volume, async () => {
     const all = await listPersistentVolumes(objects);
@@ -247,5 +247,5 @@ export async function describeAttached(
     if (!(await isDataGone?.(one))) replaced.push(one.metadata.name);
   }
   const size = all.find(({ metadata }) => metadata.name === volume)?.spec.capacity.storage ?? "";
-  return { volume, size, claim: pvcTitle(claim), isBound: true, replaced };
+  return { volume, size, pvc: pvcTitle(claim), isBound: true, replaced };
 }

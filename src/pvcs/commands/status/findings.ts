@@ -1,4 +1,4 @@
-/** Finds the PVCs whose data is gone, is still to come, or is short of copies. Pure. */
+/** Finds the PVCs whose data is gone, is still to come, or is short of replicas. Pure. */
 import { knownRows } from "../../../base/reading";
 import { RESTORE_CEPH_QUORUM } from "../../../base/remedies";
 import { describeVolumeLoss, isSeenToBeGone } from "../../clients/localData";
@@ -112,7 +112,7 @@ function listUnreadPlaces({ loss, unread = [] }: PvcRow): string[] {
 function judgeGoneData(
   rows: readonly PvcRow[],
   isPartial: boolean,
-  giteaClaim: string | undefined,
+  giteaPvc: string | undefined,
 ): StackFinding[] {
   const gone = rows.filter(({ data }) => data === "gone");
   if (gone.length === 0) return [];
@@ -124,7 +124,7 @@ function judgeGoneData(
     ),
   ];
 
-  const ofApps = gone.filter(({ claim }) => claim !== giteaClaim);
+  const ofApps = gone.filter(({ claim }) => claim !== giteaPvc);
   // Without its quorum, Ceph takes no restore, and may still have newer data than the backups.
   const restorable = ofApps.filter(({ loss }) => loss?.cause !== "quorum lost");
   // `pvc restore` also offers incomplete backups, and those of an earlier volume.
@@ -133,7 +133,7 @@ function judgeGoneData(
   );
   const unsaved = restorable.filter((row) => !saved.includes(row));
   const remedy = [...new Set(ofApps.flatMap(listUnreadPlaces))];
-  if (gone.some(({ claim }) => claim === giteaClaim)) {
+  if (gone.some(({ claim }) => claim === giteaPvc)) {
     remedy.push("To bring Gitea back, set gitops.seeds.gitea.node to a worker that runs. Then:");
     remedy.push(ownCommand("up"));
   }

@@ -26,15 +26,15 @@ export function pvcTableRow({ claim, size, storage, place, ...data }: PvcStatus)
   return [claim, size, data.data === "gone" ? absence : where, COPY[data.copy]];
 }
 
-const namesOf = (claims: readonly { claim: string }[]): string =>
-  shortList(MAX_NAMES, pvcRowNames(claims));
+const namesOf = (pvcs: readonly { claim: string }[]): string =>
+  shortList(MAX_NAMES, pvcRowNames(pvcs));
 
 /** One line for each hypervisor whose loss takes the data of PVCs along. */
 export function describeLostPvcs(all: readonly PvcStatus[]): string {
-  const claims = all.filter(({ data }) => data !== "gone");
-  const hosts = [...new Set(claims.flatMap(({ lostWith }) => lostWith))].sort();
+  const pvcs = all.filter(({ data }) => data !== "gone");
+  const hosts = [...new Set(pvcs.flatMap(({ lostWith }) => lostWith))].sort();
   const lines = hosts.map((host) => {
-    const lost = claims.filter(({ lostWith }) => lostWith.includes(host));
+    const lost = pvcs.filter(({ lostWith }) => lostWith.includes(host));
     return `${host} has the only copy of ${plural(lost.length, "PVC")}: ${namesOf(lost)}`;
   });
   return lines.join("\n");

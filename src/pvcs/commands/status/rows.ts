@@ -8,8 +8,8 @@ import type { AppsStatus } from "../../../observation/apps";
 
 export type PvcRow = PvcStatus & Partial<PvcBackup>;
 
-export function joinPvcRows({ claims, backups }: AppsStatus): PvcRow[] {
-  return knownRows(claims).map((one) => ({ ...one, ...knownValue(backups)?.claims[one.claim] }));
+export function joinPvcRows({ pvcs, backups }: AppsStatus): PvcRow[] {
+  return knownRows(pvcs).map((one) => ({ ...one, ...knownValue(backups)?.claims[one.claim] }));
 }
 
 export const owedPvcNames = (apps: AppsStatus | undefined): string[] =>

@@ -44,8 +44,8 @@ export async function listPvcsOf(draft: FluxDraft, object: JsonMap): Promise<Ref
 }
 
 /** The name that the PVC of a replica of `former` has in this set. Undefined for any other PVC. */
-export function renameReplicaPvc(set: JsonMap, former: string, claim: string): string | undefined {
-  const [, start, ordinal] = /^(.*)-(\d+)$/.exec(claim) ?? [];
+export function renameReplicaPvc(set: JsonMap, former: string, pvc: string): string | undefined {
+  const [, start, ordinal] = /^(.*)-(\d+)$/.exec(pvc) ?? [];
   const template = listAt(set, "spec", "volumeClaimTemplates")
     .map((one) => textAt(one, "metadata", "name"))
     .find((name) => `${name}-${former}` === start);
@@ -93,7 +93,7 @@ export interface NewMaker {
   /** That of its PVCs. */
   namespace: string;
   /** Undefined for a chart, which is not rendered here. */
-  claims: string[] | undefined;
+  pvcs: string[] | undefined;
   /** False: a StatefulSet that only gets more replicas. */
   isNew: boolean;
 }
@@ -110,57 +110,57 @@ export async function listNewMakers(
       const installed = (await live.list(HELM_RELEASE, "whole")).map(identityOf);
       if (installed.includes(identityOf(object))) continue;
       const namespace = releaseTarget(object).targetNamespace;
-      makers.push({ ref, object, namespace, claims: undefined, isNew: true });
+      makers.push({ ref, object, namespace, pvcs: undefined, isNew: true });
     } else if (isKind(ref, STATEFUL_SET) || isKind(ref, PVC_KIND)) {
       if (textAt(object, "spec", "volumeName") !== "") continue;
       const existing = (await live.list(PVC_KIND, "whole")).map(labelOf);
-      const claims = (await listPvcsOf(draft, object))
+      const pvcs = (await listPvcsOf(draft, object))
         .filter((one) => !existing.includes(pvcTitle(one)))
         .map(({ name }) => name);
-      if (claims.length === 0) continue;
+      if (pvcs.length === 0) continue;
       const isNew = (await live.find(ref, "whole")) === undefined;
       // Its owner has said that a replica's data ends with the replica.
       if (!isNew && deletesPvcsWhenScaled(object)) continue;
-      makers.push({ ref, object, namespace: ref.namespace, claims, isNew });
+      makers.push({ ref, object, namespace: ref.namespace, pvcs, isNew });
     }
   }
   // An operator can make PVCs in a namespace that has none of these.
   for (const { ref, content } of changed.filter((one) => isKind(one.ref, NAMESPACE_KIND))) {
     const namespace = ref.name;
     if (makers.some((one) => one.namespace === namespace) || (await live.get(ref))) continue;
-    makers.push({ ref, object: content.object, namespace, claims: [], isNew: true });
+    makers.push({ ref, object: content.object, namespace, pvcs: [], isNew: true });
   }
   return makers;
 }
 
 /** By convention, the PVCs of a chart have the name of its HelmRelease or release in their own. */
-export const isNamedAfterRelease = (release: JsonMap, claim: string): boolean =>
+export const isNamedAfterRelease = (release: JsonMap, pvc: string): boolean =>
   [kubeKey(release).name, releaseTarget(release).releaseName].some((name) =>
-    hasReleaseInName(claim, name),
+    hasReleaseInName(pvc, name),
   );
 
 /** The volumes that no PVC has. */
 export interface FreeVolumes {
   /** Those with data, the last one first. */
-  released: { volume: string; claim: Ref }[];
+  released: { volume: string; pvc: Ref }[];
   /** NAMESPACE/NAME of the PVCs for which one waits. */
   reserved: string[];
 }
 
 export async function listFreeVolumes({ live }: FluxDraft): Promise<FreeVolumes> {
   const all = await live.list(PV_KIND, "whole");
-  const ofClaim = (one: JsonMap, key: string): string => textAt(one, "spec", "claimRef", key);
-  const claimOf = (one: JsonMap): Ref => claimRef(ofClaim(one, "namespace"), ofClaim(one, "name"));
+  const ofPvc = (one: JsonMap, key: string): string => textAt(one, "spec", "claimRef", key);
+  const pvcOf = (one: JsonMap): Ref => claimRef(ofPvc(one, "namespace"), ofPvc(one, "name"));
   const since = (one: JsonMap): string => textAt(one, "status", "lastPhaseTransitionTime");
   const hasData = (one: JsonMap): boolean =>
-    ofClaim(one, "uid") !== "" &&
+    ofPvc(one, "uid") !== "" &&
     textAt(one, "status", "phase") === "Released" &&
     textAt(one, "spec", "persistentVolumeReclaimPolicy") === "Retain";
   return {
     released: all
       .filter(hasData)
       .sort((a, b) => since(b).localeCompare(since(a)))
-      .map((one) => ({ volume: kubeKey(one).name, claim: claimOf(one) })),
-    reserved: all.filter((one) => ofClaim(one, "uid") === "").map((one) => pvcTitle(claimOf(one))),
+      .map((one) => ({ volume: kubeKey(one).name, pvc: pvcOf(one) })),
+    reserved: all.filter((one) => ofPvc(one, "uid") === "").map((one) => pvcTitle(pvcOf(one))),
   };
 }

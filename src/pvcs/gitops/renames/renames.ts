@@ -108,7 +108,7 @@ export async function forecastRenames(
     const chosen = [...waiting, ...free.reserved.filter((one) => !renames.has(one))];
     const releases = await draft.live.list(HELM_RELEASE, "whole");
     const facts = { ...free, draft, words, sources, left, makers, releases, chosen, renames };
-    await pairClaims(facts);
+    await pairPvcs(facts);
     const returning = pairReleasedVolumes(facts);
     refusal = describeEmptyStarts(facts, returning);
   }
@@ -136,9 +136,9 @@ async function listSources(
   const all = new Map<string, Source>();
   const add = (title: string, volume: string | undefined, from = title): unknown =>
     all.set(title, { ref: refOfTitle(title), volume, from });
-  for (const claim of await live.list(PVC_KIND, "whole")) {
-    const volume = textAt(claim, "spec", "volumeName");
-    if (volume !== "" && !isEphemeralPvc(claim)) add(labelOf(claim), volume);
+  for (const pvc of await live.list(PVC_KIND, "whole")) {
+    const volume = textAt(pvc, "spec", "volumeName");
+    if (volume !== "" && !isEphemeralPvc(pvc)) add(labelOf(pvc), volume);
   }
   for (const { claim, volume, from, step } of open) if (step === "drop") add(claim, volume, from);
   for (const title of waiting) add(title, undefined);
@@ -165,7 +165,7 @@ interface Move {
 }
 
 /** Gives each PVC with data the new name that the most specific word has for it. */
-async function pairClaims(facts: Facts): Promise<void> {
+async function pairPvcs(facts: Facts): Promise<void> {
   const { draft, words } = facts;
   const claimed = new Map<Source, RenameWord>();
   const targets = new Set<string>();
@@ -240,7 +240,7 @@ async function addRename(facts: Facts, word: RenameWord, move: Move, was: string
   const { draft, words, sources, chosen, makers, renames } = facts;
   const { source, to } = move;
   const claim = pvcTitle(to);
-  const maker = makers.find((one) => one.namespace === to.namespace && makesClaim(one, to.name));
+  const maker = makers.find((one) => one.namespace === to.namespace && makesPvc(one, to.name));
   if (chosen.includes(claim) || words.startsEmpty(maker?.ref ?? to, to.namespace)) return;
   const stated = draft.wanted.get(idOf(to))?.[0]?.content.object;
   const present = sources.find(({ ref }) => idOf(ref) === idOf(to))?.volume;
@@ -306,8 +306,8 @@ async function hasNoManifest({ draft, left }: Facts, ref: Ref): Promise<boolean>
   );
 }
 
-const makesClaim = ({ claims, object }: NewMaker, name: string): boolean =>
-  claims?.includes(name) ?? isNamedAfterRelease(object, name);
+const makesPvc = ({ pvcs, object }: NewMaker, name: string): boolean =>
+  pvcs?.includes(name) ?? isNamedAfterRelease(object, name);
 
 /**
  * Gives a new PVC that has a word the last released volume of its former name, or of its own.
@@ -321,10 +321,10 @@ function pairReleasedVolumes(facts: Facts): string[] {
   for (const maker of makers) {
     const startsEmpty = words.startsEmpty(maker.ref, maker.namespace);
     const word = startsEmpty ? undefined : words.ofMaker(maker);
-    for (const { volume, claim: old } of released) {
+    for (const { volume, pvc: old } of released) {
       const to = (word && renamePvc(word, old)) ?? old;
       const claim = pvcTitle(to);
-      const isMade = to.namespace === maker.namespace && makesClaim(maker, to.name);
+      const isMade = to.namespace === maker.namespace && makesPvc(maker, to.name);
       const isTaken = [...renames.values()].some((one) => one.volume === volume);
       // A PVC that exists has newer data than its released volumes.
       if (!isMade || isTaken || settled.has(claim) || settled.has(pvcTitle(old))) continue;
@@ -354,14 +354,14 @@ function describeEmptyStarts(facts: Facts, returning: readonly string[]): string
   const decided = [...chosen, ...renames.keys()];
   const empty: string[] = [];
   for (const maker of lost.length === 0 ? [] : makers) {
-    const { ref, namespace, claims, isNew } = maker;
+    const { ref, namespace, pvcs, isNew } = maker;
     if (!isNew || words.startsEmpty(ref, namespace)) continue;
     if (isKind(ref, NAMESPACE_KIND)) {
       const isUnclear = !words.ofNamespace(maker) && lost.some((one) => isOfOperator(facts, one));
       if (isUnclear) empty.push(`  ${words.locate(ref)}: any PVC in it would start empty`);
       continue;
     }
-    const titles = claims?.map((name) => pvcTitle({ namespace, name }));
+    const titles = pvcs?.map((name) => pvcTitle({ namespace, name }));
     const open = titles?.filter((one) => !decided.includes(one));
     const isGrown = isKind(ref, STATEFUL_SET) && hasRenamedReplica(maker, brought);
     if (open ? open.length === 0 || isGrown : continues(facts, maker)) continue;
@@ -387,8 +387,8 @@ function describeEmptyStarts(facts: Facts, returning: readonly string[]): string
 }
 
 /** Whether no object of the tree has made this PVC. */
-function isOfOperator({ draft, left }: Facts, claim: string): boolean {
-  const maker = left.get(claim);
+function isOfOperator({ draft, left }: Facts, pvc: string): boolean {
+  const maker = left.get(pvc);
   return maker === undefined || !draft.listed.has(idOf(kubeKey(maker)));
 }
 
@@ -407,10 +407,10 @@ function refuseMistypedWord(facts: Facts, maker: NewMaker, lost: readonly string
 }
 
 /** Whether a renamed StatefulSet only has more replicas than before. */
-function hasRenamedReplica({ claims = [], namespace }: NewMaker, brought: PvcRename[]): boolean {
+function hasRenamedReplica({ pvcs = [], namespace }: NewMaker, brought: PvcRename[]): boolean {
   const template = (title: string): string => title.replace(/-\d+$/, "-");
   const known = brought.map(({ claim }) => template(claim));
-  return claims.every((name) => known.includes(template(pvcTitle({ namespace, name }))));
+  return pvcs.every((name) => known.includes(template(pvcTitle({ namespace, name }))));
 }
 
 /** Whether a new release is one that the owner has moved, with whatever PVCs it had. */
@@ -419,7 +419,7 @@ function continues({ words, renames, releases, chosen }: Facts, maker: NewMaker)
   if ([...renames.values()].some(({ by }) => by === identityOf(object))) return true;
   // A recovery has decided its data.
   const decided = chosen.map(splitPvcTitle).filter((one) => one.namespace === namespace);
-  if (decided.some(({ name }) => makesClaim(maker, name))) return true;
+  if (decided.some(({ name }) => makesPvc(maker, name))) return true;
   const former = words.ofNamespace({ namespace })?.former.name;
   return former !== undefined && releases.some((old) => isReleaseIn(old, object, former));
 }

@@ -26,7 +26,7 @@ export interface GiteaVolumeFault {
   kind: "elsewhere" | "gone" | "in doubt";
   /** `its volume is on the node kw1` */
   why: string;
-  claim: KubePvc;
+  pvc: KubePvc;
   /** Undefined: the PVC still waits for one. */
   volume: PersistentVolume | undefined;
 }
@@ -46,16 +46,16 @@ export async function findGiteaVolumeFault(
   const stated = manifests.find((one) => isPvc(one) && one.name === name);
   if (stated === undefined || namedVolume.safeParse(stated.content).success) return undefined;
   const objects = context.pool.releases().cluster.objects(context);
-  const claim = await getPvc(objects, { namespace, name });
-  if (claim === undefined) return undefined;
-  if (claim.spec.volumeName === "") {
-    const selected = claim.metadata.annotations[SELECTED_NODE] ?? node;
+  const pvc = await getPvc(objects, { namespace, name });
+  if (pvc === undefined) return undefined;
+  if (pvc.spec.volumeName === "") {
+    const selected = pvc.metadata.annotations[SELECTED_NODE] ?? node;
     const why = `its PVC waits for the node ${selected}`;
-    return selected === node ? undefined : { kind: "elsewhere", why, claim, volume: undefined };
+    return selected === node ? undefined : { kind: "elsewhere", why, pvc, volume: undefined };
   }
-  const volume = await getPersistentVolume(objects, claim.spec.volumeName);
+  const volume = await getPersistentVolume(objects, pvc.spec.volumeName);
   const fault = volume && (await judgeVolume(context, volume, node));
-  return fault && { ...fault, claim, volume };
+  return fault && { ...fault, pvc, volume };
 }
 
 async function judgeVolume(

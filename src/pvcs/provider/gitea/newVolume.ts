@@ -128,7 +128,7 @@ export async function giveUpUnusableGiteaVolume(
   const workloads = await workloadsOfRelease(release, wanted);
   try {
     await withKubeErrors(wanted.releaseName, wanted.cluster, () =>
-      releaseGiteaPvc(context, fault.claim, workloads, manager),
+      releaseGiteaPvc(context, fault.pvc, workloads, manager),
     );
   } finally {
     context.pool.releases().forget();

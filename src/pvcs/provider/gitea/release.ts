@@ -3,7 +3,7 @@
  *
  * Example: Helm has pinned Gitea to kw2, and its volume is on kw1. The steps are:
  * 1. Retain the volume, so that no provisioner erases it.
- * 2. Scale Gitea to 0. A pod that is still pinned to kw1 would bind the next claim there.
+ * 2. Scale Gitea to 0. A pod that is still pinned to kw1 would bind the next PVC there.
  * 3. Delete its pods, which keep the PVC from going.
  * 4. Delete the PVC.
  *
@@ -37,7 +37,7 @@ const podSpec = z.looseObject({ nodeName: z.string().optional() });
 const workloadSpec = z.object({ template: z.object({ spec: podSpec }) });
 const owners = z.array(z.object({ kind: z.string() })).default([]);
 
-const usesClaim = (spec: unknown, { metadata }: KubePvc): boolean =>
+const usesPvc = (spec: unknown, { metadata }: KubePvc): boolean =>
   mountedPvcs({ spec }).includes(metadata.name);
 
 const apiFor = (context: Context): KubeRestClient =>
@@ -46,30 +46,30 @@ const apiFor = (context: Context): KubeRestClient =>
 /** Deletes the PVC, and keeps its volume. `manager`: the field manager of the workloads. */
 export async function releaseGiteaPvc(
   context: Context,
-  claim: KubePvc,
+  pvc: KubePvc,
   workloads: readonly Workload[],
   manager: string,
 ): Promise<void> {
   const objects = apiFor(context);
-  const name = pvcTitle(claim.metadata);
+  const name = pvcTitle(pvc.metadata);
   const waiting = `waiting for the PVC ${name} and its pods to end`;
   const remedy = "No volume is erased. Run up again to continue.";
   context.status(waiting);
   const { signal, deadline } = context;
   await poll({ name, signal, deadline, pauseMs: PAUSE_MS }, async () => {
-    const now = await getPvc(objects, claim.metadata);
-    if (now?.metadata.uid !== claim.metadata.uid) return undefined;
+    const now = await getPvc(objects, pvc.metadata);
+    if (now?.metadata.uid !== pvc.metadata.uid) return undefined;
     const { volumeName } = now.spec;
     const volume = volumeName === "" ? undefined : await getPersistentVolume(objects, volumeName);
     if (volume !== undefined) await setRetainPolicy(objects, volume);
-    await keepHeldVolumes(context, await listPodsOfClaim(objects, claim), name);
+    await keepHeldVolumes(context, await listPodsOfPvc(objects, pvc), name);
     for (const { path } of workloads) {
       const spec = workloadSpec.safeParse((await objects.get(path))?.spec).data?.template.spec;
-      if (spec === undefined || !usesClaim(spec, claim)) continue;
+      if (spec === undefined || !usesPvc(spec, pvc)) continue;
       await objects.patch(`${path}?fieldManager=${manager}`, { spec: { replicas: 0 } });
     }
-    if (await endPodsOfClaim(objects, claim)) {
-      await objects.delete(pvcApiPath(claim.metadata), claim.metadata.uid);
+    if (await endPodsOfPvc(objects, pvc)) {
+      await objects.delete(pvcApiPath(pvc.metadata), pvc.metadata.uid);
     }
     return new PollAgain(new ProviderError("deadline", `timed out ${waiting}`, remedy));
   });
@@ -82,19 +82,19 @@ async function keepHeldVolumes(
   own?: string,
 ): Promise<void> {
   const held = await retainHeldVolumes(apiFor(context), pods.map(parsePod));
-  for (const claim of held.filter(({ name }) => name !== own)) {
-    warnCall(context, describeRetainedPvc(claim));
+  for (const pvc of held.filter(({ name }) => name !== own)) {
+    warnCall(context, describeRetainedPvc(pvc));
   }
 }
 
-async function listPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<KubeObject[]> {
-  const all = await objects.list(podsApiPath(claim.metadata.namespace));
-  return all.filter(({ spec }) => usesClaim(spec, claim));
+async function listPodsOfPvc(objects: KubeRestClient, pvc: KubePvc): Promise<KubeObject[]> {
+  const all = await objects.list(podsApiPath(pvc.metadata.namespace));
+  return all.filter(({ spec }) => usesPvc(spec, pvc));
 }
 
 /** True if no pod is left. A node that is down would never confirm the end of its pod. */
-async function endPodsOfClaim(objects: KubeRestClient, claim: KubePvc): Promise<boolean> {
-  const pods = await listPodsOfClaim(objects, claim);
+async function endPodsOfPvc(objects: KubeRestClient, pvc: KubePvc): Promise<boolean> {
+  const pods = await listPodsOfPvc(objects, pvc);
   for (const pod of pods) {
     const { nodeName } = podSpec.parse(pod.spec);
     const node =

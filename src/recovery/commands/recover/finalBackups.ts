@@ -1,5 +1,5 @@
 /**
- * Backs up the recovered cluster and its claims. Until then, no backup knows the new volumes, and a
+ * Backs up the recovered cluster and its PVCs. Until then, no backup knows the new volumes, and a
  * further loss would go back to the old ones.
  */
 import { within } from "../../../base/wait";
@@ -18,7 +18,7 @@ import type { Terminal } from "../../../commands/terminal/terminal";
 const CLUSTER = "the recovered cluster";
 const CLUSTER_SECONDS = 3600;
 
-/** Returns a fault for each backup that is missing. `waiting`: the claims that lack their data. */
+/** Returns a fault for each backup that is missing. `waiting`: the PVCs that lack their data. */
 export async function makeFinalBackups(
   context: Context,
   terminal: Terminal,
@@ -45,8 +45,8 @@ export async function makeFinalBackups(
   }
   const hasData = ({ metadata }: { metadata: PvcName }): boolean =>
     !waiting.includes(pvcTitle(metadata));
-  const ofClaims = withPvcWork(context, (work) => backUpPvcsAndReport(terminal, work, hasData));
-  missing.push(...(await attempt("the PVCs", ofClaims)));
+  const ofPvcs = withPvcWork(context, (work) => backUpPvcsAndReport(terminal, work, hasData));
+  missing.push(...(await attempt("the PVCs", ofPvcs)));
 
   const remedy = `Repeat it: ${ownCommand("backup")}`;
   return missing.map((what) =>

@@ -1,4 +1,4 @@
-/** Observes the volumes, the disks and the backups of the claims. Changes nothing. */
+/** Observes the volumes, the disks and the backups of the PVCs. Changes nothing. */
 import { z } from "zod";
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
 import { helmReleaseNames } from "../../../clients/helm/helmReleases";
@@ -26,11 +26,11 @@ import { followRenamedPvcs } from "./renamedPvcs";
 /** The volumes that the recovered cluster will have. */
 export interface KnownVolumes extends Pick<PvcFacts, "cluster" | "owed"> {
   all: readonly PersistentVolume[];
-  /** Those that the claims of apps have, or had when they began to wait. */
+  /** Those that the PVCs of apps have, or had when they began to wait. */
   surveyed: readonly SurveyedVolume[];
 }
 
-/** Leaves out the claim of Gitea: `up` gives it a new volume, and pushes the tree again. */
+/** Leaves out the PVC of Gitea: `up` gives it a new volume, and pushes the tree again. */
 export async function surveyKnownVolumes(
   context: Context,
   model: SiteModel,
@@ -41,8 +41,8 @@ export async function surveyKnownVolumes(
   const interim = await selectInterimVolumes(all, objects);
   const ofApps = all.filter(({ spec }) => pvcTitle(spec.claimRef) !== giteaPvcInSite(model));
   const bound = ofApps.filter((one) => isVolumeBound(one) && !interim.includes(one));
-  const isBound = (claim: string): boolean =>
-    bound.some(({ spec }) => pvcTitle(spec.claimRef) === claim);
+  const isBound = (pvc: string): boolean =>
+    bound.some(({ spec }) => pvcTitle(spec.claimRef) === pvc);
   const taken = ofApps.filter(({ metadata, spec }) => {
     const record = records.find(({ claim }) => pvcTitle(claim) === pvcTitle(spec.claimRef));
     return record?.former === metadata.name && !isBound(pvcTitle(record.claim));
@@ -55,10 +55,10 @@ export async function surveyKnownVolumes(
     all,
     surveyed: judged.filter(({ name }) => own.some(({ metadata }) => metadata.name === name)),
     owed: records.map((record) => ({
-      claim: pvcTitle(record.claim),
+      pvc: pvcTitle(record.claim),
       source: record.source,
       ready: left.find(({ name }) => name === dueVolume(record))?.name,
-      isBegun: left.some(({ claim }) => claim === pvcTitle(interimName(record.claim))),
+      isBegun: left.some(({ pvc }) => pvc === pvcTitle(interimName(record.claim))),
     })),
   };
 }
@@ -92,7 +92,7 @@ export async function observePvcFacts(
     ...backups,
     snapshots: await followRenamedPvcs(backups.snapshots, objects, {
       stated: [...classes.keys()],
-      known: [...volumes, ...owed].map(({ claim }) => claim),
+      known: [...volumes, ...owed].map(({ pvc }) => pvc),
     }),
     ...disks,
     workers: await observeWorkerRoom(context, search.model, known.all, lostVms),
@@ -164,35 +164,35 @@ export async function listReleases(
   return (await Promise.all(releases)).flat();
 }
 
-const claimSpec = z.object({ storageClassName: z.string().optional() }).catch({});
+const pvcSpec = z.object({ storageClassName: z.string().optional() }).catch({});
 const statefulSet = z.object({
   replicas: z.int().min(0).max(1000).default(1),
   ordinals: z.object({ start: z.int().default(0) }).prefault({}),
   volumeClaimTemplates: z.array(
-    z.object({ metadata: z.object({ name: z.string() }), spec: claimSpec }),
+    z.object({ metadata: z.object({ name: z.string() }), spec: pvcSpec }),
   ),
 });
 
 /**
- * The claims of the tree, and those of its StatefulSets, each with the storage class that it names.
- * A chart's claims are not known here.
+ * The PVCs of the tree, and those of its StatefulSets, each with the storage class that it names.
+ * A chart's PVCs are not known here.
  */
 export async function listStatedPvcs(
   objects: readonly TreeObject[],
 ): Promise<Map<string, string | undefined>> {
-  const claims = new Map<string, string | undefined>();
+  const pvcs = new Map<string, string | undefined>();
   for (const one of objects.filter(({ kind }) => kind === "PersistentVolumeClaim")) {
-    claims.set(pvcTitle(one), claimSpec.parse((await one.read()).object["spec"]).storageClassName);
+    pvcs.set(pvcTitle(one), pvcSpec.parse((await one.read()).object["spec"]).storageClassName);
   }
   for (const { namespace, name, read } of objects.filter(({ kind }) => kind === "StatefulSet")) {
     const set = statefulSet.safeParse((await read()).object["spec"]).data;
     if (set === undefined) continue;
     for (const { metadata, spec } of set.volumeClaimTemplates) {
       for (let index = 0; index < set.replicas; index++) {
-        const claim = `${namespace}/${metadata.name}-${name}-${set.ordinals.start + index}`;
-        claims.set(claim, spec.storageClassName);
+        const pvc = `${namespace}/${metadata.name}-${name}-${set.ordinals.start + index}`;
+        pvcs.set(pvc, spec.storageClassName);
       }
     }
   }
-  return claims;
+  return pvcs;
 }

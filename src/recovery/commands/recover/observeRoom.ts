@@ -85,8 +85,8 @@ export async function judgeLocalPvcs(
     if (textAt((await read()).object, "provisioner") === OPENEBS_PROVISIONER) local.push(name);
     else hasOther = true;
   }
-  return (claim) => {
-    const stated = classes.get(claim);
+  return (pvc) => {
+    const stated = classes.get(pvc);
     return stated === undefined ? !hasOther : local.includes(stated);
   };
 }

@@ -24,24 +24,24 @@ import type { PvcFacts, PvcFate, RestoreFate } from "./pvcFacts";
 const BACKUPS_ENDED_MS = 2 * DAY_MS;
 
 export interface PvcChoice {
-  /** With the best backup for this claim alone. */
+  /** With the best backup for this PVC alone. */
   fate: PvcFate;
   /** The backups of its last volume. A backup that somebody has chosen for it is not among them. */
   line: readonly PvcSnapshot[];
 }
 
-const toBackedUpClaim = (title: string, snapshots: readonly PvcSnapshot[]): BackedUpPvc => ({
+const toBackedUpPvc = (title: string, snapshots: readonly PvcSnapshot[]): BackedUpPvc => ({
   name: splitPvcTitle(title),
   snapshots: [...snapshots],
 });
 
-/** Keeps the order. If no run fits a namespace, each of its claims keeps its own backup. */
+/** Keeps the order. If no run fits a namespace, each of its PVCs keeps its own backup. */
 export function alignToOneRun(choices: readonly PvcChoice[], facts: PvcFacts): PvcFate[] {
-  const inBucket = [...facts.snapshots].map(([title, all]) => toBackedUpClaim(title, all));
+  const inBucket = [...facts.snapshots].map(([title, all]) => toBackedUpPvc(title, all));
   const aligned = new Map<PvcFate, PvcFate>();
-  for (const namespace of new Set(choices.map(({ fate }) => namespaceOfPvc(fate.claim)))) {
+  for (const namespace of new Set(choices.map(({ fate }) => namespaceOfPvc(fate.pvc)))) {
     const lost = choices.flatMap(({ fate, line }) => {
-      if (fate.action !== "restore" || namespaceOfPvc(fate.claim) !== namespace) return [];
+      if (fate.action !== "restore" || namespaceOfPvc(fate.pvc) !== namespace) return [];
       return line.includes(fate.snapshot) ? { fate, usable: listUsableBackups(fate, line) } : [];
     });
     if (lost.length < 2) continue;
@@ -56,18 +56,18 @@ export function alignToOneRun(choices: readonly PvcChoice[], facts: PvcFacts): P
   return choices.map(({ fate }) => aligned.get(fate) ?? fate);
 }
 
-/** A backup that names no volume may be another volume's, so a claim does not go back to it. */
+/** A backup that names no volume may be another volume's, so a PVC does not go back to it. */
 function listUsableBackups({ snapshot }: RestoreFate, line: PvcChoice["line"]): PvcSnapshot[] {
   const earlier = line.slice(0, line.indexOf(snapshot));
   return [...earlier.filter((one) => one.receipt?.volume && !isSnapshotIncomplete(one)), snapshot];
 }
 
 /** A PVC that was deleted, or whose backups were turned off, must not take the others far back. */
-function isNoPartOf(run: BackupRun, { claim, snapshot }: RestoreFate, facts: PvcFacts): boolean {
+function isNoPartOf(run: BackupRun, { pvc, snapshot }: RestoreFate, facts: PvcFacts): boolean {
   // Two runs have the times of one schedule, whichever worker has made their backups.
   const age = Date.parse(run.time) - Date.parse(snapshot.receipt?.runTime ?? snapshot.time);
   if (!run.isComplete || age < 0) return false;
-  return age > BACKUPS_ENDED_MS || !isPvcCertain(claim, facts);
+  return age > BACKUPS_ENDED_MS || !isPvcCertain(pvc, facts);
 }
 
 const findInRun = (run: BackupRun, among: readonly PvcSnapshot[]): PvcSnapshot | undefined =>
@@ -76,8 +76,8 @@ const findInRun = (run: BackupRun, among: readonly PvcSnapshot[]): PvcSnapshot |
 /** For each namespace whose PVCs get backups: how well they fit each other, and the survivors. */
 export function describeMomentsOfApps(fates: readonly PvcFate[], facts: PvcFacts): string[] {
   const restored = fates.filter((one) => one.action === "restore");
-  return [...new Set(restored.map(({ claim }) => namespaceOfPvc(claim)))].flatMap((namespace) => {
-    const isOwn = ({ claim }: PvcFate): boolean => namespaceOfPvc(claim) === namespace;
+  return [...new Set(restored.map(({ pvc }) => namespaceOfPvc(pvc)))].flatMap((namespace) => {
+    const isOwn = ({ pvc }: PvcFate): boolean => namespaceOfPvc(pvc) === namespace;
     const own = restored.filter(isOwn);
     const survivors = fates.filter((one) => isOwn(one) && mayBeNewer(one, facts));
     const lines = own.length > 1 ? [describeBackups(own, namespace)] : [];
@@ -93,10 +93,10 @@ const mayBeNewer = ({ action }: PvcFate, { cluster }: PvcFacts): boolean =>
   (action === "unchecked" && cluster.state !== "not read");
 
 const listNames = (fates: readonly PvcFate[]): string =>
-  list(fates.map(({ claim }) => splitPvcTitle(claim).name));
+  list(fates.map(({ pvc }) => splitPvcTitle(pvc).name));
 
 function describeBackups(fates: readonly RestoreFate[], namespace: string): string {
-  const taken = fates.map(({ claim, snapshot }) => toBackedUpClaim(claim, [snapshot]));
+  const taken = fates.map(({ pvc, snapshot }) => toBackedUpPvc(pvc, [snapshot]));
   const [run] = listBackupRuns(taken, namespace);
   if (run?.backups.size === fates.length) {
     return `${listNames(fates)} get the backups of one run: ${describeRunMoments(run)}`;

@@ -63,8 +63,8 @@ function listGroups(fates: readonly PvcFate[], facts: PvcFacts): Group[] {
     .filter((one) => isLocal(one, facts));
   const groups = new Map<string, Group>();
   for (const fate of local) {
-    const namespace = namespaceOfPvc(fate.claim);
-    const isBeside = ({ claim }: PvcFate): boolean => namespaceOfPvc(claim) === namespace;
+    const namespace = namespaceOfPvc(fate.pvc);
+    const isBeside = ({ pvc }: PvcFate): boolean => namespaceOfPvc(pvc) === namespace;
     const [home] = [fate, ...local.filter(isBeside)].flatMap((one) => findFormer(one, facts) ?? []);
     const group = getOrCreate(groups, `${namespace} ${home ?? ""}`, () => ({
       fates: [],
@@ -83,16 +83,16 @@ function listGroups(fates: readonly PvcFate[], facts: PvcFacts): Group[] {
   );
 }
 
-function isLocal({ claim }: RestoreFate, facts: PvcFacts): boolean {
-  const volume = findVolumeOfPvc(claim, facts);
-  return volume ? volume.node !== undefined : facts.isLocal(claim);
+function isLocal({ pvc }: RestoreFate, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(pvc, facts);
+  return volume ? volume.node !== undefined : facts.isLocal(pvc);
 }
 
 /** The worker that an interrupted command has chosen, or else the last one that has had it. */
-function findFormer({ claim, snapshot }: RestoreFate, facts: PvcFacts): string | undefined {
-  const source = facts.owed.find((one) => one.claim === claim)?.source;
+function findFormer({ pvc, snapshot }: RestoreFate, facts: PvcFacts): string | undefined {
+  const source = facts.owed.find((one) => one.pvc === pvc)?.source;
   const chosen = source?.kind === "backup" ? source.node : undefined;
-  const volume = findVolumeOfPvc(claim, facts);
+  const volume = findVolumeOfPvc(pvc, facts);
   // A restored cluster does not know that the PVC has moved since.
   const isLater =
     !isClusterCurrent(facts) && snapshotGeneration(snapshot) > (volume?.generation ?? 0);
@@ -100,13 +100,13 @@ function findFormer({ claim, snapshot }: RestoreFate, facts: PvcFacts): string |
   return chosen ?? known[0]?.node ?? known[1]?.node;
 }
 
-/** The worker that has the data of a claim, or a part of it. */
+/** The worker that has the data of a PVC, or a part of it. */
 function findPresent(fate: PvcFate, facts: PvcFacts): string | undefined {
   if (fate.action === "adopt") return fate.node;
-  const owed = facts.owed.find(({ claim }) => claim === fate.claim);
+  const owed = facts.owed.find(({ pvc }) => pvc === fate.pvc);
   const node = owed && "node" in owed.source ? owed.source.node : undefined;
   if (fate.action === "restore") return owed?.isBegun ? node : undefined;
-  const volume = findVolumeOfPvc(fate.claim, facts);
+  const volume = findVolumeOfPvc(fate.pvc, facts);
   if (fate.action === "resume" && node !== undefined) return node;
   return volume?.data === "gone" ? undefined : volume?.node;
 }
@@ -119,7 +119,7 @@ function refuseForRoom({ fates, bytes }: Group, { node, spareBytes, disk }: Work
     ? `Raise the size of the volume ${disk.key} to ${size} or more`
     : `Give ${node} a volume of ${size} or more for its local PVCs`;
   refuseRecovery(
-    `the backups of ${list(fates.map(({ claim }) => claim))} need ${formatBytes(bytes)}, but ` +
+    `the backups of ${list(fates.map(({ pvc }) => pvc))} need ${formatBytes(bytes)}, but ` +
       `${node} has room for ${formatBytes(spareBytes)}, and no other worker can take them`,
     `${remedy}, and repeat this command. A kubelet keeps 15 % of a disk free.`,
   );

@@ -64,7 +64,7 @@ export interface RecoveryPlan {
   /** Only for a lost cluster. Without it, the cluster is made anew. */
   backup: OpenedClusterBackup | undefined;
   facts: PvcFacts;
-  claims: PlannedPvc[];
+  pvcs: PlannedPvc[];
   isCephLost: boolean;
   /** That of an interrupted recovery. */
   record: RecoveryRecord | undefined;
@@ -110,8 +110,8 @@ export async function planRecovery(
   const recovery = record && toOpenRecovery(record);
   const objects = tree?.read.objects ?? [];
   const facts = await observePvcFacts(context, search, known, { recovery, lostVms, objects });
-  const claims = planPvcsForRecovery(facts);
-  refuseUnreadWorkers(survey, facts, claims);
+  const pvcs = planPvcsForRecovery(facts);
+  refuseUnreadWorkers(survey, facts, pvcs);
   const isCephLost =
     isCephStillLost(record, known.all) || (await hasLostCeph(context, model, lostVms));
   const reports = live
@@ -121,7 +121,7 @@ export async function planRecovery(
     ...new Set(search.remarks),
     ...describeLostHostPaths(context.pool.config.cluster, lostVms, reports),
   ];
-  return { survey, losses, backup, facts, claims, isCephLost, record, remarks };
+  return { survey, losses, backup, facts, pvcs, isCephLost, record, remarks };
 }
 
 async function observeDamage(

@@ -26,8 +26,8 @@ export function formatRecoveryPlan(plan: RecoveryPlan): string {
   const rows = [
     ...vmRows(plan),
     ...clusterRows(plan),
-    ...plan.claims.map((one): Row => [one.claim, describePvcFate(one, plan.facts)]),
-    ...describeUnknownPvcs(plan.claims, plan.facts),
+    ...plan.pvcs.map((one): Row => [one.pvc, describePvcFate(one, plan.facts)]),
+    ...describeUnknownPvcs(plan.pvcs, plan.facts),
   ];
   const width = Math.min(24, Math.max(...rows.map(([subject]) => subject.length)));
   return [
@@ -93,8 +93,8 @@ function clusterRows({ survey, losses, backup }: RecoveryPlan): Row[] {
 
 /** No offer of another command comes last, or the question would seem to ask for that. */
 function closingLines(plan: RecoveryPlan): string[] {
-  const { losses, backup, claims, facts, isCephLost, remarks } = plan;
-  const lines = [...describeUnusedData(claims, facts), ...remarks];
+  const { losses, backup, pvcs, facts, isCephLost, remarks } = plan;
+  const lines = [...describeUnusedData(pvcs, facts), ...remarks];
   if (losses.isClusterLost && backup === undefined) lines.push(NEW_CLUSTER_COSTS);
   if (isCephLost && (backup !== undefined || !losses.isClusterLost)) {
     lines.push(
@@ -110,7 +110,7 @@ function closingLines(plan: RecoveryPlan): string[] {
     );
   }
   if (lines.length > 0) lines.push(summarizePlan(plan));
-  return [...describeMomentsOfApps(claims, facts), ...lines];
+  return [...describeMomentsOfApps(pvcs, facts), ...lines];
 }
 
 function summarizePlan({ losses, backup }: RecoveryPlan): string {

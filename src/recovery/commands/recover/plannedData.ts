@@ -5,22 +5,21 @@ import type { PlannedData } from "../../contract/recovery";
 import { findVolumeOfPvc, isClusterCurrent } from "./pvcFacts";
 import type { PvcFacts, PvcFate } from "./pvcFacts";
 
-const isOwed = (claim: string, { owed }: PvcFacts): boolean =>
-  owed.some((one) => one.claim === claim);
+const isOwed = (pvc: string, { owed }: PvcFacts): boolean => owed.some((one) => one.pvc === pvc);
 
 export const listPlannedData = (fates: readonly PvcFate[], facts: PvcFacts): PlannedData[] =>
   fates.flatMap((fate) => {
     const source = chooseDataSource(fate, facts);
     if (source === undefined) return [];
     const ready = fate.action === "resume" ? fate.owed.ready : undefined;
-    const seen = findVolumeOfPvc(fate.claim, facts);
+    const seen = findVolumeOfPvc(fate.pvc, facts);
     return {
-      claim: splitPvcTitle(fate.claim),
+      claim: splitPvcTitle(fate.pvc),
       source,
       filled: source.kind === "volume" ? undefined : ready,
       seenVolume: seen?.name,
       ...(seen?.isMountable && { isMountable: true }),
-      wasOwed: isOwed(fate.claim, facts),
+      wasOwed: isOwed(fate.pvc, facts),
     };
   });
 
@@ -36,13 +35,13 @@ export function chooseDataSource(fate: PvcFate, facts: PvcFacts): DataSource | u
     case "empty":
       return { kind: "empty" };
     case "undecided":
-      return mustAwaitChoice(fate.claim, facts) ? { kind: "undecided" } : undefined;
+      return mustAwaitChoice(fate.pvc, facts) ? { kind: "undecided" } : undefined;
     case "keep":
     case "unchecked":
     case "new":
     case "deleted": {
-      if (!isOwed(fate.claim, facts)) return undefined;
-      const volume = findVolumeOfPvc(fate.claim, facts)?.name;
+      if (!isOwed(fate.pvc, facts)) return undefined;
+      const volume = findVolumeOfPvc(fate.pvc, facts)?.name;
       return volume === undefined ? { kind: "empty" } : { kind: "volume", volume };
     }
   }
@@ -52,10 +51,10 @@ export function chooseDataSource(fate: PvcFate, facts: PvcFacts): DataSource | u
  * A volume whose storage is down holds its pods by itself, and must stay the PVC's for the repair.
  * An app that the loss has not touched runs on.
  */
-function mustAwaitChoice(claim: string, facts: PvcFacts): boolean {
-  const volume = findVolumeOfPvc(claim, facts);
-  if (volume === undefined || isOwed(claim, facts)) return true;
+function mustAwaitChoice(pvc: string, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(pvc, facts);
+  if (volume === undefined || isOwed(pvc, facts)) return true;
   if (volume.doubt !== undefined) return false;
-  const isUntouched = isClusterCurrent(facts) && !facts.recovery?.unheld.includes(claim);
+  const isUntouched = isClusterCurrent(facts) && !facts.recovery?.unheld.includes(pvc);
   return volume.data === "gone" || !isUntouched;
 }

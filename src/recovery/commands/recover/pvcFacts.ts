@@ -24,7 +24,7 @@ export interface OpenRecovery {
 
 /** A PVC that an interrupted command has left waiting for its data. */
 export interface OwedPvc {
-  claim: string;
+  pvc: string;
   source: DataSource;
   /** The volume that has all that data, if one has survived. */
   ready?: string | undefined;
@@ -44,19 +44,19 @@ export interface WorkerRoom {
 }
 
 export interface FoundDirectory extends VolumeDirectory {
-  /** The former claim of its volume, if the cluster knows that as released. */
+  /** The former PVC of its volume, if the cluster knows that as released. */
   releasedFrom?: string | undefined;
 }
 
 /** A PVC is named NAMESPACE/NAME. */
 export interface PvcFacts {
   cluster: ClusterKnowledge;
-  /** The bound volumes that the cluster knows, and those that it has taken from owed claims. */
+  /** The bound volumes that the cluster knows, and those that it has taken from owed PVCs. */
   volumes: readonly SurveyedVolume[];
   owed: readonly OwedPvc[];
   workers: readonly WorkerRoom[];
   /** Whether a PVC of which the cluster has no volume is known to get a local one. */
-  isLocal: (claim: string) => boolean;
+  isLocal: (pvc: string) => boolean;
   /** All other directories of volumes on the disks that were read. */
   directories: readonly FoundDirectory[];
   /** The workers that have their disks, but were not read. */
@@ -69,7 +69,7 @@ export interface PvcFacts {
   releases?: readonly { namespace: string; name: string }[];
   /** The name of the former directory of our Gitea, which `up` fills anew. Only for texts. */
   giteaDirectory?: string | undefined;
-  /** By claim, the oldest first. */
+  /** By PVC, the oldest first. */
   snapshots: ReadonlyMap<string, readonly PvcSnapshot[]>;
   /** The user goes on without the backups in the bucket. */
   isBucketUnread: boolean;
@@ -101,7 +101,7 @@ export interface RestorePlace {
   movedFrom?: { node: string; cause: "left" | "room" } | undefined;
 }
 
-export type PvcFate = { claim: string } & (
+export type PvcFate = { pvc: string } & (
   | ({ action: "restore"; snapshot: PvcSnapshot } & RestorePlace)
   /** Its directory has survived on a worker, but the cluster will not know its volume. */
   | { action: "adopt"; volume: string; node: string; path: string }
@@ -122,8 +122,8 @@ export interface OtherPvcData {
   /** `isOwn`: a fact ties it to this PVC. */
   directories: { volume: string; vm: string; isOwn: boolean }[];
   snapshots: PvcSnapshot[];
-  /** Another claim that has had its last volume, and has backups of that. */
-  formerClaim?: string | undefined;
+  /** Another PVC that has had its last volume, and has backups of that. */
+  formerPvc?: string | undefined;
 }
 
 export type PlannedPvc = PvcFate & { other: OtherPvcData };
@@ -144,26 +144,26 @@ export function listVolumesOfFate(fate: PvcFate): string[] {
 
 export const namespaceOfPvc = (title: string): string => title.split("/")[0] ?? "";
 
-export const findVolumeOfPvc = (claim: string, facts: PvcFacts): SurveyedVolume | undefined =>
-  facts.volumes.find((one) => one.claim === claim);
+export const findVolumeOfPvc = (pvc: string, facts: PvcFacts): SurveyedVolume | undefined =>
+  facts.volumes.find((one) => one.pvc === pvc);
 
 /**
  * Whether the PVC will exist. Its backups, and those of the cluster, can tell of one that a commit
  * has deleted since. A chart's PVCs are not known, but usually have the name of their release.
  */
-export function isPvcCertain(claim: string, facts: PvcFacts): boolean {
+export function isPvcCertain(pvc: string, facts: PvcFacts): boolean {
   const { stated, volumes, hasTree, releases = [] } = facts;
-  if (stated.includes(claim)) return true;
+  if (stated.includes(pvc)) return true;
   const mayBePruned = hasTree === true && !isClusterCurrent(facts);
-  if (!mayBePruned && volumes.some((one) => one.claim === claim)) return true;
-  const [namespace, name = ""] = claim.split("/");
+  if (!mayBePruned && volumes.some((one) => one.pvc === pvc)) return true;
+  const [namespace, name = ""] = pvc.split("/");
   return releases.some(
     (release) => release.namespace === namespace && hasReleaseInName(name, release.name),
   );
 }
 
 /** Whether a provisioner has made its volume during the open recovery. */
-export function hasStartedEmpty(claim: string, facts: PvcFacts): boolean {
-  const volume = findVolumeOfPvc(claim, facts);
+export function hasStartedEmpty(pvc: string, facts: PvcFacts): boolean {
+  const volume = findVolumeOfPvc(pvc, facts);
   return volume?.isChosen === false && volume.since >= (facts.recovery?.since ?? Infinity);
 }

@@ -52,8 +52,8 @@ import { placeRestoredPvcs } from "./placement";
 const DELETED_AFTER_MS = 8 * DAY_MS;
 
 /** The facts about one PVC. */
-interface ClaimCase {
-  claim: string;
+interface PvcCase {
+  pvc: string;
   facts: PvcFacts;
   volumes: PvcVolume[];
   /** The last volume of each line that the PVC may continue. */
@@ -67,16 +67,16 @@ interface ClaimCase {
 /** Refuses if no worker has the room for a backup. */
 export function planPvcsForRecovery(facts: PvcFacts): PlannedPvc[] {
   const untied = listUntiedDirectories(facts);
-  const cases = listClaimsToPlan(facts).map((claim): ClaimCase => {
-    const volumes = listPvcVolumes(claim, facts);
+  const cases = listPvcsToPlan(facts).map((pvc): PvcCase => {
+    const volumes = listPvcVolumes(pvc, facts);
     return {
-      claim,
+      pvc,
       facts,
       volumes,
       ends: findEndsOfLines(volumes, facts),
       bound: volumes.find(({ bound }) => bound)?.bound,
-      untied: untied.filter(({ pod = claim }) => namespaceOfPvc(pod) === namespaceOfPvc(claim)),
-      owed: facts.owed.find((one) => one.claim === claim),
+      untied: untied.filter(({ pod = pvc }) => namespaceOfPvc(pod) === namespaceOfPvc(pvc)),
+      owed: facts.owed.find((one) => one.pvc === pvc),
     };
   });
   const choices = cases.map((one) => {
@@ -104,11 +104,11 @@ export function listUntiedDirectories(facts: PvcFacts): FoundDirectory[] {
   return directories.filter((one) => !one.isEmpty && !one.releasedFrom && !tied.has(one.volume));
 }
 
-function listClaimsToPlan(facts: PvcFacts): string[] {
+function listPvcsToPlan(facts: PvcFacts): string[] {
   const { volumes, owed, recovery, stated, snapshots } = facts;
-  const claims = [...volumes, ...owed].map(({ claim }) => claim).concat(recovery?.unheld ?? []);
-  if (!isClusterCurrent(facts)) claims.push(...stated, ...snapshots.keys());
-  return [...new Set(claims)].sort();
+  const pvcs = [...volumes, ...owed].map(({ pvc }) => pvc).concat(recovery?.unheld ?? []);
+  if (!isClusterCurrent(facts)) pvcs.push(...stated, ...snapshots.keys());
+  return [...new Set(pvcs)].sort();
 }
 
 function findEndsOfLines(volumes: PvcVolume[], facts: PvcFacts): PvcVolume[] {
@@ -126,15 +126,15 @@ function findEndsOfLines(volumes: PvcVolume[], facts: PvcFacts): PvcVolume[] {
 }
 
 /** Undefined if the PVC is owed nothing, or nothing that a new plan could lose. */
-function followOwedSource(one: ClaimCase): PvcFate | undefined {
-  const { claim, facts, owed } = one;
+function followOwedSource(one: PvcCase): PvcFate | undefined {
+  const { pvc, facts, owed } = one;
   if (owed === undefined || hasEndedSince(one)) return undefined;
   const { source, ready } = owed;
-  const resume = { claim, action: "resume", owed } as const;
+  const resume = { pvc, action: "resume", owed } as const;
   if (ready !== undefined) return resume;
   const all = [...facts.snapshots.values()].flat();
   const restore = (snapshot: PvcSnapshot | undefined): PvcFate => {
-    if (snapshot !== undefined) return { claim, action: "restore", snapshot };
+    if (snapshot !== undefined) return { pvc, action: "restore", snapshot };
     return undecided(one, facts.isBucketUnread ? "backups not opened" : "source lost");
   };
   switch (source.kind) {
@@ -161,9 +161,9 @@ function followOwedSource(one: ClaimCase): PvcFate | undefined {
 }
 
 /** A PVC that waits gets no backup. So a later one shows that a restored record is outdated. */
-const hasEndedSince = ({ claim, facts: { cluster, snapshots } }: ClaimCase): boolean =>
+const hasEndedSince = ({ pvc, facts: { cluster, snapshots } }: PvcCase): boolean =>
   cluster.state === "from backup" &&
-  (snapshots.get(claim) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
+  (snapshots.get(pvc) ?? []).some(({ time }) => Date.parse(time) > cluster.made);
 
 function mayHaveDirectory(source: { volume: string; node: string }, facts: PvcFacts): boolean {
   const { directories, workers, unreadVms } = facts;
@@ -173,22 +173,22 @@ function mayHaveDirectory(source: { volume: string; node: string }, facts: PvcFa
   return unreadVms.some((vm) => vm === source.node || !isWorker(vm) || !isWorker(source.node));
 }
 
-function decideFate(one: ClaimCase): PvcFate {
-  const { claim, facts, ends } = one;
+function decideFate(one: PvcCase): PvcFate {
+  const { pvc, facts, ends } = one;
   const [end, secondEnd] = ends;
-  if (seemsDeleted(one)) return { claim, action: "deleted" };
+  if (seemsDeleted(one)) return { pvc, action: "deleted" };
   if (secondEnd !== undefined) return undecided(one, "two lines");
   if (end !== undefined && hasSurvived(end)) return keepVolume(one);
   if (end?.directory === undefined) return replaceLostVolume(one, end);
   // The cluster may know this directory, or a later one.
-  if (facts.cluster.state === "not read") return { claim, action: "unchecked" };
+  if (facts.cluster.state === "not read") return { pvc, action: "unchecked" };
   if (mayBeStaleCopy(end, facts)) return undecided(one, "maybe a copy");
   const { volume, node, path } = end.directory;
-  return { claim, action: "adopt", volume, node, path };
+  return { pvc, action: "adopt", volume, node, path };
 }
 
-const undecided = ({ claim }: ClaimCase, doubt: PvcDoubt): PvcFate => ({
-  claim,
+const undecided = ({ pvc }: PvcCase, doubt: PvcDoubt): PvcFate => ({
+  pvc,
   action: "undecided",
   doubt,
 });
@@ -204,11 +204,11 @@ function mayBeStaleCopy(volume: PvcVolume, { directories }: PvcFacts): boolean {
 }
 
 /** Whether nothing but backups tells of the PVC, and these have ended before the loss. */
-function seemsDeleted({ claim, facts, bound, owed }: ClaimCase): boolean {
+function seemsDeleted({ pvc, facts, bound, owed }: PvcCase): boolean {
   const { cluster, stated, snapshots, recovery } = facts;
-  if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(claim)) return false;
+  if (bound ?? owed ?? [...stated, ...(recovery?.unheld ?? [])].includes(pvc)) return false;
   if (cluster.state === "running") return true;
-  const own = snapshots.get(claim) ?? [];
+  const own = snapshots.get(pvc) ?? [];
   if (
     cluster.state === "from backup" &&
     own.every(({ time }) => Date.parse(time) <= cluster.made)
@@ -228,34 +228,34 @@ function measureBackupsFrom(serial: number, all: readonly PvcSnapshot[]): number
   return first && last ? Date.parse(last.time) - Date.parse(first.time) : 0;
 }
 
-function keepVolume(one: ClaimCase): PvcFate {
-  const { claim, facts, bound, owed } = one;
+function keepVolume(one: PvcCase): PvcFate {
+  const { pvc, facts, bound, owed } = one;
   if (owed?.source.kind === "undecided" && !hasEndedSince(one)) return undecided(one, "left open");
-  if (facts.recovery?.unheld.includes(claim) && hasStartedEmpty(claim, facts)) {
+  if (facts.recovery?.unheld.includes(pvc) && hasStartedEmpty(pvc, facts)) {
     return undecided(one, "started empty");
   }
-  if (bound?.data === "present") return { claim, action: "keep", node: bound.node };
+  if (bound?.data === "present") return { pvc, action: "keep", node: bound.node };
   // Its volume may be the lost one, for which it was to get other data.
-  return owed ? undecided(one, "disk not read") : { claim, action: "unchecked" };
+  return owed ? undecided(one, "disk not read") : { pvc, action: "unchecked" };
 }
 
 /** `end`: undefined if no volume of the PVC is known. */
-function replaceLostVolume(one: ClaimCase, end: PvcVolume | undefined): PvcFate {
-  const { claim, facts, volumes, bound, untied } = one;
+function replaceLostVolume(one: PvcCase, end: PvcVolume | undefined): PvcFate {
+  const { pvc, facts, volumes, bound, untied } = one;
   const doubt = doubtLoss(one, end);
   if (doubt !== undefined) return undecided(one, doubt);
   const snapshot = end && lastCompleteSnapshot(end);
-  if (snapshot !== undefined) return { claim, action: "restore", snapshot };
+  if (snapshot !== undefined) return { pvc, action: "restore", snapshot };
   if (facts.isBucketUnread) return undecided(one, "backups not opened");
   if (volumes.some(mayHaveData)) return undecided(one, "no complete backup");
-  if (end?.formerClaim !== undefined) return undecided(one, "renamed");
-  if (bound !== undefined) return { claim, action: "empty" };
-  if (facts.cluster.state === "not read") return { claim, action: "unchecked" };
-  return untied.length > 0 ? undecided(one, "maybe on a disk") : { claim, action: "new" };
+  if (end?.formerPvc !== undefined) return undecided(one, "renamed");
+  if (bound !== undefined) return { pvc, action: "empty" };
+  if (facts.cluster.state === "not read") return { pvc, action: "unchecked" };
+  return untied.length > 0 ? undecided(one, "maybe on a disk") : { pvc, action: "new" };
 }
 
 /** Why the end of the line may not be lost, or may not be the PVC's. */
-function doubtLoss(one: ClaimCase, end: PvcVolume | undefined): PvcDoubt | undefined {
+function doubtLoss(one: PvcCase, end: PvcVolume | undefined): PvcDoubt | undefined {
   const { facts, volumes, bound, untied } = one;
   if (bound?.doubt !== undefined) return bound.doubt;
   if (end?.bound !== undefined) {
@@ -272,21 +272,21 @@ function doubtLoss(one: ClaimCase, end: PvcVolume | undefined): PvcDoubt | undef
   return mayBeUntied && untied.length > 0 ? "maybe on a disk" : undefined;
 }
 
-function listOtherData(one: ClaimCase, fate: PvcFate): OtherPvcData {
+function listOtherData(one: PvcCase, fate: PvcFate): OtherPvcData {
   const [end] = fate.action === "undecided" ? one.ends : [];
   const directories = listOtherDirectories(one, fate);
   if (end?.boundToOther !== undefined) {
     const { name, node = "network storage" } = end.boundToOther;
     directories.push({ volume: name, vm: node, isOwn: true });
   }
-  return { directories, snapshots: listOtherSnapshots(one, fate), formerClaim: end?.formerClaim };
+  return { directories, snapshots: listOtherSnapshots(one, fate), formerPvc: end?.formerPvc };
 }
 
-function listOtherDirectories(one: ClaimCase, fate: PvcFate): OtherPvcData["directories"] {
-  const { claim, facts, volumes, bound, untied } = one;
+function listOtherDirectories(one: PvcCase, fate: PvcFate): OtherPvcData["directories"] {
+  const { pvc, facts, volumes, bound, untied } = one;
   if (facts.cluster.state === "not read") return [];
   const isOwn = ({ volume, releasedFrom }: FoundDirectory): boolean =>
-    releasedFrom === claim || volumes.some(({ name }) => name === volume);
+    releasedFrom === pvc || volumes.some(({ name }) => name === volume);
   const mayBeOwn = ["empty", "undecided"].includes(fate.action) ? untied : [];
   const found = facts.directories
     .filter((each) => !each.isEmpty && (isOwn(each) || mayBeOwn.includes(each)))
@@ -300,8 +300,8 @@ function listOtherDirectories(one: ClaimCase, fate: PvcFate): OtherPvcData["dire
 }
 
 /** The last backups of each lost volume, unless the user has gone on without them. */
-function listOtherSnapshots(claimCase: ClaimCase, fate: PvcFate): PvcSnapshot[] {
-  const { volumes, ends, facts, owed } = claimCase;
+function listOtherSnapshots(pvcCase: PvcCase, fate: PvcFate): PvcSnapshot[] {
+  const { volumes, ends, facts, owed } = pvcCase;
   if (fate.action === "deleted") return [];
   const [end] = ends;
   const survives = ["keep", "adopt", "unchecked"].includes(fate.action);
@@ -322,14 +322,14 @@ function listOtherSnapshots(claimCase: ClaimCase, fate: PvcFate): PvcSnapshot[] 
     .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))
     .filter((one) => !isLeftBehind(one))
     .flatMap((one) => [lastCompleteSnapshot(one) ?? [], one.snapshots.slice(-1)].flat());
-  return [...new Set([...snapshots, ...listBackupsInDoubt(claimCase, fate)])].filter(
+  return [...new Set([...snapshots, ...listBackupsInDoubt(pvcCase, fate)])].filter(
     ({ id }) => fate.action !== "restore" || id !== fate.snapshot.id,
   );
 }
 
 /** A backup that names no volume can be of one that the cluster does not know. */
-function listBackupsInDoubt({ claim, facts }: ClaimCase, fate: PvcFate): PvcSnapshot[] {
-  const all = facts.snapshots.get(claim) ?? [];
+function listBackupsInDoubt({ pvc, facts }: PvcCase, fate: PvcFate): PvcSnapshot[] {
+  const all = facts.snapshots.get(pvc) ?? [];
   const isUnnamed = ({ receipt }: PvcSnapshot): boolean => receipt?.volume === undefined;
   const taken = all.find(({ id }) => fate.action === "restore" && id === fate.snapshot.id);
   const unnamed = all.findLast(isUnnamed);

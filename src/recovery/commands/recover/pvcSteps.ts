@@ -39,7 +39,7 @@ const STRAYS =
 export interface GivenData {
   /** The PVCs that exist, and whose pods cannot start. */
   waiting: string[];
-  /** Lost claims that the plan could not see, and that get nothing. */
+  /** Lost PVCs that the plan could not see, and that get nothing. */
   unplanned: string[];
   /** By namespace. Only the user can mend these. */
   failures: Map<string, ProviderError>;
@@ -70,7 +70,7 @@ export async function givePvcsTheirData(recovery: Recovery): Promise<GivenData> 
     await owePlannedData(work, planned);
     for (const { claim, source, filled } of planned) {
       // Its worker may be lost, with a part of the backup.
-      const isBegun = plan.facts.owed.some((one) => one.claim === pvcTitle(claim) && one.isBegun);
+      const isBegun = plan.facts.owed.some((one) => one.pvc === pvcTitle(claim) && one.isBegun);
       if (source.kind === "backup" && !filled && !isBegun) await discardInterim(work, claim);
     }
     const print = (line: string): void => terminal.print(line);
@@ -97,13 +97,11 @@ export async function selectLostPvcs(
   const planned = record.owed.filter(({ claim, source }) => {
     const waits = records.find((one) => pvcTitle(one.claim) === pvcTitle(claim));
     if (waits !== undefined) return isDeepStrictEqual(waits.source, source);
-    return volumes.some(
-      (one) => one.claim === pvcTitle(claim) && one.data === "gone" && !one.doubt,
-    );
+    return volumes.some((one) => one.pvc === pvcTitle(claim) && one.data === "gone" && !one.doubt);
   });
   const known = [...planned, ...records].map(({ claim }) => pvcTitle(claim));
-  const lost = volumes.filter(({ data }) => data === "gone").map(({ claim }) => claim);
-  return { planned, unplanned: lost.filter((claim) => !known.includes(claim)) };
+  const lost = volumes.filter(({ data }) => data === "gone").map(({ pvc }) => pvc);
+  return { planned, unplanned: lost.filter((pvc) => !known.includes(pvc)) };
 }
 
 /** Call it when all apps are ready. A PVC that is still missing has left the tree. */
@@ -113,11 +111,11 @@ export async function forgetUnmadePvcs(recovery: Recovery): Promise<void> {
   const planned = record.owed.map(({ claim }) => pvcTitle(claim));
   await withWork(recovery, async ({ objects }) => {
     for (const one of await listOwedData(objects)) {
-      const claim = pvcTitle(one.claim);
-      if (!planned.includes(claim) || plan.facts.stated.includes(claim)) continue;
+      const pvc = pvcTitle(one.claim);
+      if (!planned.includes(pvc) || plan.facts.stated.includes(pvc)) continue;
       if ((await readOwedPvc(objects, one)) !== undefined) continue;
       await forgetOwedData(objects, one);
-      terminal.print(`${claim} is not restored: no app has made that PVC. Its backups stay.`);
+      terminal.print(`${pvc} is not restored: no app has made that PVC. Its backups stay.`);
     }
   });
 }
@@ -126,15 +124,12 @@ export async function forgetUnmadePvcs(recovery: Recovery): Promise<void> {
 export async function findDataStillMissing(
   recovery: Recovery,
   { unplanned, failures }: GivenData,
-): Promise<{ claims: string[]; findings: StackFinding[] }> {
-  if (recovery.model.cluster === undefined) return { claims: [], findings: [] };
-  const { claims, facts } = recovery.plan;
+): Promise<{ pvcs: string[]; findings: StackFinding[] }> {
+  if (recovery.model.cluster === undefined) return { pvcs: [], findings: [] };
+  const { pvcs, facts } = recovery.plan;
   const faults = new Map<string, [what: string, ...remedy: string[]]>();
-  for (const claim of unplanned) {
-    faults.set(claim, [
-      `The data of ${claim} is lost too.`,
-      `For a plan: ${ownCommand("recover")}`,
-    ]);
+  for (const pvc of unplanned) {
+    faults.set(pvc, [`The data of ${pvc} is lost too.`, `For a plan: ${ownCommand("recover")}`]);
   }
   for (const { claim, source } of await withWork(recovery, (work) => listOwedData(work.objects))) {
     const waits = `${pvcTitle(claim)} still waits for ${describeDataSource(source)}`;
@@ -142,13 +137,13 @@ export async function findDataStillMissing(
       failures.get(claim.namespace) ?? {};
     faults.set(pvcTitle(claim), [what ? `${waits}: ${what}` : `${waits}.`, remedy]);
   }
-  for (const one of claims.filter(({ action }) => action === "undecided")) {
+  for (const one of pvcs.filter(({ action }) => action === "undecided")) {
     const remedy = [...describeOtherData(one), ...offerToGoOn(one, facts)];
-    faults.set(one.claim, [`${one.claim} ${describePvcFate(one, facts)}.`, ...remedy]);
+    faults.set(one.pvc, [`${one.pvc} ${describePvcFate(one, facts)}.`, ...remedy]);
   }
   return {
-    claims: [...faults.keys()],
-    findings: [...faults].map(([claim, texts]) => asFault("data", `data of ${claim}`, ...texts)),
+    pvcs: [...faults.keys()],
+    findings: [...faults].map(([pvc, texts]) => asFault("data", `data of ${pvc}`, ...texts)),
   };
 }
 

@@ -41,21 +41,21 @@ export function describePvcFate(planned: PlannedPvc, facts: PvcFacts): string {
       const time = formatSnapshotTime(planned.snapshot.time);
       const source = `the backup of ${time}${describePlace(planned)}`;
       if (facts.cluster.state === "not read") return `from ${source}, if it is lost`;
-      return isPvcCertain(planned.claim, facts)
+      return isPvcCertain(planned.pvc, facts)
         ? `from ${source}`
         : `${IF_STILL_USED}, it gets ${source}`;
     }
     case "empty":
     case "new":
-      return describeEmptyClaim(planned, facts);
+      return describeEmptyPvc(planned, facts);
     case "adopt":
-      return isPvcCertain(planned.claim, facts)
+      return isPvcCertain(planned.pvc, facts)
         ? `stays as it is, on ${planned.node}`
         : `${IF_STILL_USED}, it gets its directory on ${planned.node}`;
     case "resume":
       return `still waits for ${describeDataSource(planned.owed.source)}, and gets it`;
     case "keep":
-      return hasStartedEmpty(planned.claim, facts)
+      return hasStartedEmpty(planned.pvc, facts)
         ? `has started empty in this recovery, and keeps that volume${describePlace(planned)}`
         : `stays as it is${describePlace(planned)}`;
     case "unchecked":
@@ -74,11 +74,11 @@ function describePlace({ node, movedFrom }: RestorePlace): string {
   return `, on ${node}, because ${movedFrom.node} ${cause}`;
 }
 
-function describeEmptyClaim(planned: PlannedPvc, facts: PvcFacts): string {
+function describeEmptyPvc(planned: PlannedPvc, facts: PvcFacts): string {
   const fate = mayBeOnWorker(planned, facts)
     ? "gets a new volume; a worker may have data of it"
     : "starts empty";
-  return isPvcCertain(planned.claim, facts)
+  return isPvcCertain(planned.pvc, facts)
     ? `has no backup, and ${fate}`
     : `has no backup; ${IF_STILL_USED}, it ${fate}`;
 }
@@ -89,10 +89,10 @@ const mayBeOnWorker = ({ other }: PlannedPvc, facts: PvcFacts): boolean =>
   (facts.cluster.state === "not read" && facts.directories.some(({ isEmpty }) => !isEmpty));
 
 /** The directories with files that no PVC gets, and that the cluster does not list as released. */
-function listStrayDirectories(claims: readonly PlannedPvc[], facts: PvcFacts): VolumeDirectory[] {
+function listStrayDirectories(pvcs: readonly PlannedPvc[], facts: PvcFacts): VolumeDirectory[] {
   // The cluster may know each of them.
   if (facts.cluster.state === "not read") return [];
-  const settled = [...claims.flatMap(listVolumesOfFate), facts.giteaDirectory];
+  const settled = [...pvcs.flatMap(listVolumesOfFate), facts.giteaDirectory];
   return facts.directories.filter(
     ({ volume, releasedFrom, isEmpty }) =>
       !isEmpty && releasedFrom === undefined && !settled.includes(volume),
@@ -100,12 +100,12 @@ function listStrayDirectories(claims: readonly PlannedPvc[], facts: PvcFacts): V
 }
 
 /** The PVCs of the plan that may own a directory. A StatefulSet names its PVCs after the pod. */
-function listPossibleOwners(directory: VolumeDirectory, claims: readonly PlannedPvc[]): string[] {
-  const owners = claims
+function listPossibleOwners(directory: VolumeDirectory, pvcs: readonly PlannedPvc[]): string[] {
+  const owners = pvcs
     .filter(({ other }) => other.directories.some(({ volume }) => volume === directory.volume))
-    .map(({ claim }) => claim);
+    .map(({ pvc }) => pvc);
   const pod = directory.pod?.split("/")[1] ?? "";
-  const ofPod = owners.filter((claim) => /-\d+$/.test(pod) && claim.endsWith(`-${pod}`));
+  const ofPod = owners.filter((pvc) => /-\d+$/.test(pod) && pvc.endsWith(`-${pod}`));
   return ofPod.length > 0 ? ofPod : owners;
 }
 
@@ -119,26 +119,26 @@ function findRelease({ pod = "" }: VolumeDirectory, facts: PvcFacts): string | u
 }
 
 /** Whether the PVC of the directory has no row, because only a chart or an operator names it. */
-function isOfUnknownClaim(
+function isOfUnknownPvc(
   directory: VolumeDirectory,
-  claims: readonly PlannedPvc[],
+  pvcs: readonly PlannedPvc[],
   facts: PvcFacts,
 ): boolean {
-  const isTied = claims.some(({ other }) =>
+  const isTied = pvcs.some(({ other }) =>
     other.directories.some(({ volume, isOwn }) => isOwn && volume === directory.volume),
   );
   const release = findRelease(directory, facts) ?? "";
-  const names = listPossibleOwners(directory, claims).map((claim) => claim.split("/")[1] ?? "");
+  const names = listPossibleOwners(directory, pvcs).map((pvc) => pvc.split("/")[1] ?? "");
   return !isTied && !names.some((name) => name.includes(release));
 }
 
 /** The rows of the plan for the PVCs of which only a directory is known. */
 export function describeUnknownPvcs(
-  claims: readonly PlannedPvc[],
+  pvcs: readonly PlannedPvc[],
   facts: PvcFacts,
 ): [subject: string, fate: string][] {
-  return listStrayDirectories(claims, facts)
-    .filter((directory) => isOfUnknownClaim(directory, claims, facts))
+  return listStrayDirectories(pvcs, facts)
+    .filter((directory) => isOfUnknownPvc(directory, pvcs, facts))
     .map((directory) => {
       const { pod, vm } = directory;
       if (pod === undefined) return ["an unknown PVC", `does not get its data on ${vm}; see below`];
@@ -152,9 +152,9 @@ export function describeUnknownPvcs(
 }
 
 /** One line for the backups that the PVC does not get. */
-function offerBackups({ claim, action, other }: PlannedPvc): string[] {
+function offerBackups({ pvc, action, other }: PlannedPvc): string[] {
   if (action === "deleted") {
-    return [`${claim}, if an app still has it: ${ownCommand(`pvc restore ${claim}`)}`];
+    return [`${pvc}, if an app still has it: ${ownCommand(`pvc restore ${pvc}`)}`];
   }
   const newest = other.snapshots
     .map(({ time }) => time)
@@ -162,22 +162,22 @@ function offerBackups({ claim, action, other }: PlannedPvc): string[] {
   if (newest === undefined) return [];
   const which = action === "undecided" ? "backups" : "other backups";
   const backups = `${which} up to ${formatSnapshotTime(newest)}`;
-  return [`${claim} has ${backups}: ${ownCommand(`pvc list ${claim}`)}`];
+  return [`${pvc} has ${backups}: ${ownCommand(`pvc list ${pvc}`)}`];
 }
 
-function offerFormerBackups({ claim, other: { formerClaim } }: PlannedPvc): string[] {
-  if (formerClaim === undefined) return [];
-  const command = ownCommand(`pvc restore ${claim} --from ${formerClaim}`);
-  return [`${claim} has backups under its former name: ${command}`];
+function offerFormerBackups({ pvc, other: { formerPvc } }: PlannedPvc): string[] {
+  if (formerPvc === undefined) return [];
+  const command = ownCommand(`pvc restore ${pvc} --from ${formerPvc}`);
+  return [`${pvc} has backups under its former name: ${command}`];
 }
 
 /** One line for each volume or directory that the PVC does not get, except the `listed` ones. */
-const offerVolumes = ({ claim, other }: PlannedPvc, listed: readonly string[]): string[] =>
+const offerVolumes = ({ pvc, other }: PlannedPvc, listed: readonly string[]): string[] =>
   other.directories
     .filter(({ volume }) => !listed.includes(volume))
     .map(({ volume, vm, isOwn }) => {
       const what = isOwn ? "has another volume" : "may have a directory";
-      return `${claim} ${what} on ${vm}: ${ownCommand(`reattach ${volume} --pvc ${claim}`)}`;
+      return `${pvc} ${what} on ${vm}: ${ownCommand(`reattach ${volume} --pvc ${pvc}`)}`;
     });
 
 /** Names the data that the PVC does not get, each with its command. */
@@ -192,14 +192,14 @@ export const describeOtherData = (
 
 function describeStrayDirectory(
   directory: VolumeDirectory,
-  claims: readonly PlannedPvc[],
+  pvcs: readonly PlannedPvc[],
   facts: PvcFacts,
 ): string[] {
   const advice = [
     adviseToSeeFiles(directory),
-    ...adviseToReattach(directory.volume, listPossibleOwners(directory, claims)),
+    ...adviseToReattach(directory.volume, listPossibleOwners(directory, pvcs)),
   ];
-  if (isOfUnknownClaim(directory, claims, facts)) {
+  if (isOfUnknownPvc(directory, pvcs, facts)) {
     advice.push("When their PVC exists, the recovery ends with the command to reattach them.");
   }
   return [describeDirectory(directory), ...indent(advice)];
@@ -212,30 +212,30 @@ const underHeading = (heading: string, lines: readonly string[]): string[] =>
 
 /** The way on for an undecided PVC, if the user wants none of the data that is offered. */
 export function offerToGoOn(planned: PlannedPvc, facts: PvcFacts): string[] {
-  const { claim } = planned;
+  const { pvc } = planned;
   if (chooseDataSource(planned, facts)?.kind !== "undecided") return [];
-  const { data = "gone" } = findVolumeOfPvc(claim, facts) ?? {};
+  const { data = "gone" } = findVolumeOfPvc(pvc, facts) ?? {};
   const aim = data === "gone" ? "let it start empty" : "go on with its present volume";
-  const command = ownCommand(`pvc accept ${claim}`);
-  return [`The pods of ${claim} wait until you choose. To ${aim}: ${command}`];
+  const command = ownCommand(`pvc accept ${pvc}`);
+  return [`The pods of ${pvc} wait until you choose. To ${aim}: ${command}`];
 }
 
 /** The lines below the table of the plan. */
-export function describeUnusedData(claims: readonly PlannedPvc[], facts: PvcFacts): string[] {
-  const strays = listStrayDirectories(claims, facts);
+export function describeUnusedData(pvcs: readonly PlannedPvc[], facts: PvcFacts): string[] {
+  const strays = listStrayDirectories(pvcs, facts);
   const listed = strays.map(({ volume }) => volume);
   const lines = [
     ...underHeading(
       "After the recovery, you can choose other data:",
-      claims.flatMap((one) => describeOtherData(one, listed)),
+      pvcs.flatMap((one) => describeOtherData(one, listed)),
     ),
     ...underHeading(
       "These directories may have an app's newest data. They stay, to be reattached afterwards:",
-      strays.flatMap((one) => describeStrayDirectory(one, claims, facts)),
+      strays.flatMap((one) => describeStrayDirectory(one, pvcs, facts)),
     ),
-    ...claims.flatMap((one) => offerToGoOn(one, facts)),
+    ...pvcs.flatMap((one) => offerToGoOn(one, facts)),
   ];
-  if (claims.some((one) => one.action === "undecided" && one.doubt === "Ceph down")) {
+  if (pvcs.some((one) => one.action === "undecided" && one.doubt === "Ceph down")) {
     lines.push(RESTORE_CEPH_QUORUM);
   }
   if (facts.unreadVms.length > 0) {

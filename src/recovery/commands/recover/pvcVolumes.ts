@@ -33,10 +33,10 @@ export interface PvcVolume {
   bound?: SurveyedVolume | undefined;
   /** Present for another one if a disk has it. */
   directory?: FoundDirectory | undefined;
-  /** Present if the cluster knows it as that of another claim, and a disk has it. */
+  /** Present if the cluster knows it as that of another PVC, and a disk has it. */
   boundToOther?: SurveyedVolume | undefined;
-  /** Another claim whose backups are of this volume, because `reattach` has moved it here. */
-  formerClaim?: string | undefined;
+  /** Another PVC whose backups are of this volume, because `reattach` has moved it here. */
+  formerPvc?: string | undefined;
 }
 
 /** Of a volume that no receipt names. */
@@ -45,7 +45,7 @@ const BEFORE_ALL = -1;
 const pvcSince = ({ receipt, time }: PvcSnapshot): number => Date.parse(receipt?.since ?? time);
 
 /** In the order of their generations. */
-export function listPvcVolumes(claim: string, facts: PvcFacts): PvcVolume[] {
+export function listPvcVolumes(pvc: string, facts: PvcFacts): PvcVolume[] {
   const volumes = new Map<string | undefined, PvcVolume>();
   const note = (name?: string, generation = BEFORE_ALL, since = 0, isChosen = false): PvcVolume => {
     const first = { name, generation, since, isChosen, snapshots: [] };
@@ -56,12 +56,12 @@ export function listPvcVolumes(claim: string, facts: PvcFacts): PvcVolume[] {
     return volume;
   };
 
-  const snapshots = facts.snapshots.get(claim) ?? [];
+  const snapshots = facts.snapshots.get(pvc) ?? [];
   for (const one of snapshots) {
     const { volume, accepted } = one.receipt ?? {};
     if (volume) note(volume, snapshotGeneration(one), pvcSince(one), accepted).snapshots.push(one);
   }
-  const bound = facts.volumes.find((one) => one.claim === claim);
+  const bound = facts.volumes.find((one) => one.pvc === pvc);
   if (bound !== undefined) {
     // Until `up` renews their agent, workers would not record a later choice.
     const isCounted = snapshots.some((one) => snapshotGeneration(one) > 0);
@@ -84,33 +84,33 @@ export function listPvcVolumes(claim: string, facts: PvcFacts): PvcVolume[] {
     volume.snapshots.push(one);
     volume.snapshots.sort(compareBackups);
   }
-  const source = facts.owed.find((one) => one.claim === claim)?.source;
+  const source = facts.owed.find((one) => one.pvc === pvc)?.source;
   if (source?.kind === "directory") note(source.volume);
   return [...volumes.values()]
     .sort((a, b) => a.generation - b.generation)
-    .map((volume) => ({ ...volume, ...locateVolume(volume, claim, facts) }));
+    .map((volume) => ({ ...volume, ...locateVolume(volume, pvc, facts) }));
 }
 
 /** A volume that `reattach` has moved belongs to the PVC that has got it last. */
 function locateVolume(
   { name, since }: PvcVolume,
-  claim: string,
+  pvc: string,
   { snapshots, volumes, directories }: PvcFacts,
-): Pick<PvcVolume, "directory" | "boundToOther" | "formerClaim"> {
+): Pick<PvcVolume, "directory" | "boundToOther" | "formerPvc"> {
   if (name === undefined) return {};
   const owners = [...snapshots]
-    .filter(([other]) => other !== claim)
+    .filter(([other]) => other !== pvc)
     .flatMap(([other, all]) => {
       const last = all.findLast(({ receipt }) => receipt?.volume === name);
-      return last ? { claim: other, since: pvcSince(last) } : [];
+      return last ? { pvc: other, since: pvcSince(last) } : [];
     })
     .sort((a, b) => b.since - a.since);
-  const bound = volumes.find((one) => one.name === name && one.claim !== claim);
+  const bound = volumes.find((one) => one.name === name && one.pvc !== pvc);
   if ([owners[0], bound].some((one) => one !== undefined && one.since > since)) return {};
   return {
     directory: directories.find(({ volume }) => volume === name),
     boundToOther: bound?.data === "gone" ? undefined : bound,
-    formerClaim: owners[0]?.claim,
+    formerPvc: owners[0]?.pvc,
   };
 }
 

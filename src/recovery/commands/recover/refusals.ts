@@ -66,16 +66,15 @@ export function refuseUnfitKeys(
 export function refuseUnreadWorkers(
   survey: SiteSurvey,
   { unreadVms, snapshots }: PvcFacts,
-  claims: readonly PlannedPvc[],
+  pvcs: readonly PlannedPvc[],
 ): void {
   // One with a lost image cannot start before the recovery. Its PVCs are judged afterwards.
   const damaged = listVmsWithLostImages(survey).map(({ name }) => name);
   const worker = survey.members.find(
     ({ name }) => unreadVms.includes(name) && !damaged.includes(name),
   );
-  const isNeeded = claims.some(
-    (one) =>
-      one.action === "undecided" && one.doubt === "disk not read" && snapshots.has(one.claim),
+  const isNeeded = pvcs.some(
+    (one) => one.action === "undecided" && one.doubt === "disk not read" && snapshots.has(one.pvc),
   );
   if (worker === undefined || !isNeeded) return;
   const { name, host } = worker;

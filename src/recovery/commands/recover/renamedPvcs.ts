@@ -20,14 +20,14 @@ export async function followRenamedPvcs(
 ): Promise<Map<string, PvcSnapshot[]>> {
   const words = await listStatedRenames(objects);
   const result = new Map(backups);
-  for (const [claim, snapshots] of backups) {
-    if (stated.includes(claim)) continue;
-    const renamed = findPresentName(words, splitPvcTitle(claim));
+  for (const [pvc, snapshots] of backups) {
+    if (stated.includes(pvc)) continue;
+    const renamed = findPresentName(words, splitPvcTitle(pvc));
     const heir = renamed && pvcTitle(renamed);
     if (heir === undefined) continue;
     if (!backups.has(heir) && !known.includes(heir)) result.set(heir, snapshots);
     const isInherited = snapshots.every((one) => result.get(heir)?.includes(one));
-    if (isInherited && !known.includes(claim)) result.delete(claim);
+    if (isInherited && !known.includes(pvc)) result.delete(pvc);
   }
   return result;
 }

@@ -9,12 +9,12 @@ import type { RecoveryOutcome } from "./steps";
 /** The plan is the baseline, because the cluster may have been lost before it. Pure. */
 export function describeRecoveryEnding(
   name: string,
-  { facts, claims, losses, backup, record }: RecoveryPlan,
+  { facts, pvcs, losses, backup, record }: RecoveryPlan,
   { failures, areAppsReady }: RecoveryOutcome,
 ): Ending {
   const staying = facts.volumes
-    .filter(({ claim }) => claims.some((one) => one.claim === claim && one.action === "keep"))
-    .map(({ claim, name: volume, uid }) => [claim, { name: volume, uid }] as const);
+    .filter(({ pvc }) => pvcs.some((one) => one.pvc === pvc && one.action === "keep"))
+    .map(({ pvc, name: volume, uid }) => [pvc, { name: volume, uid }] as const);
   const isReplaced = losses.isClusterLost || record?.isClusterReplaced === true;
   const isNew = losses.isClusterLost && backup === undefined;
   return {
@@ -24,14 +24,14 @@ export function describeRecoveryEnding(
       next: `Commit the site. Next: ${ownCommand(isNew ? "kubeconfig" : "status")}`,
     },
     before: {
-      snapshot: asRead({ ...EMPTY_SNAPSHOT, claims: new Map(staying) }),
+      snapshot: asRead({ ...EMPTY_SNAPSHOT, pvcs: new Map(staying) }),
       wasApiDown: false,
     },
     planned: {
       requiresHealthySite: true,
       // A restored cluster can have a PVC that a later commit has deleted.
-      isClaimChangePlanned: (claim, change) =>
-        change === "deleted" && isReplaced && !facts.stated.includes(claim),
+      isPvcChangePlanned: (pvc, change) =>
+        change === "deleted" && isReplaced && !facts.stated.includes(pvc),
     },
     failures,
     hasWaited: !areAppsReady,

@@ -73,8 +73,8 @@ export async function carryOutRecovery(
   if (areAppsReady) await forgetUnmadePvcs(recovery);
   const missing = await findDataStillMissing(recovery, given);
   const onDisks = await findDataLeftOnDisks(recovery);
-  const withoutBackup = await backUpAgain(recovery, missing.claims);
-  const unsettled = await deployUntilSettled(recovery, missing.claims.length > 0);
+  const withoutBackup = await backUpAgain(recovery, missing.pvcs);
+  const unsettled = await deployUntilSettled(recovery, missing.pvcs.length > 0);
   await recordEnd(recovery);
 
   return {
@@ -84,7 +84,7 @@ export async function carryOutRecovery(
 }
 
 function buildRecord(plan: RecoveryPlan): RecoveryRecord {
-  const { survey, losses, claims, record, facts } = plan;
+  const { survey, losses, pvcs, record, facts } = plan;
   const seconds = Math.min(...survey.hosts.map(({ clockSeconds }) => clockSeconds));
   const continues = record !== undefined && !hasLostMachines(survey, losses);
   return {
@@ -94,7 +94,7 @@ function buildRecord(plan: RecoveryPlan): RecoveryRecord {
     lostVms: [...new Set([...(record?.lostVms ?? []), ...vmsWithoutDisks(survey, losses)])],
     // A new cluster gets a new Ceph.
     isCephLost: plan.isCephLost && facts.cluster.state !== "new",
-    owed: listPlannedData(claims, facts),
+    owed: listPlannedData(pvcs, facts),
     claims: [],
   };
 }

@@ -1,4 +1,4 @@
-/** The cache of container images that `init` proposes for a site with copies. Pure. */
+/** The cache of container images that `init` proposes for a site with temporary clusters. Pure. */
 import { DOCS } from "../../../contract/manual";
 import { isWorker } from "../../../contract/names";
 import type { SiteModel } from "../../../site/model";
@@ -15,7 +15,8 @@ export const IMAGE_CACHE_PORTS = {
 
 /**
  * The lines for the host of the first worker, and for the site. `init` does not write them: a site
- * with copies cannot change its hosts, and whatever answers on these ports would supply its images.
+ * with temporary clusters cannot change its hosts, and whatever answers on these ports would supply
+ * its images.
  */
 export function imageCacheProposal({ vms, hypervisors, cluster }: SiteModel): string | undefined {
   const worker = vms.find(({ role }) => isWorker(role));

@@ -48,14 +48,17 @@ export const temporaryRecipe = (count: number): SiteRecipe => ({
   nextSteps,
 });
 
-/** The values of `addressStep` that leave room beside the VMs of a copy, the largest first. */
+/**
+ * The values of `addressStep` that leave room beside the VMs of a temporary cluster, the largest
+ * first.
+ */
 function widerSteps(count: number, vms: number, services: number): number[] {
   const roomy = count * ROOMY_STEP <= MAX_SPREAD ? ROOMY_STEP : 0;
   const steps = [Math.max(roomy, vms + services), vms + services, vms + Math.min(1, services)];
   return [...new Set(steps)].filter((step) => step > vms);
 }
 
-/** Leaves addresses for more VMs, because another step later would move those of all copies. */
+/** Leaves addresses for more VMs, because another step later would move those of all clusters. */
 const ROOMY_STEP = 10;
 const MAX_SPREAD = 100;
 

@@ -45,16 +45,16 @@ export function requestedClusterCount(
   return copies;
 }
 
-/** The stack dev-2 cannot be both a copy of dev and a site of its own. */
+/** The stack dev-2 cannot be both a temporary cluster of dev and a site of its own. */
 export function requireOwnStacks(
   own: string,
   flags: RecipeFlags,
   others: readonly OtherSiteFile[],
 ): void {
-  const hasCopies = flags.copies !== undefined;
+  const hasTemporaryClusters = flags.copies !== undefined;
   const rival = others.find(({ stack, model }) =>
     model?.copy === undefined
-      ? hasCopies && parseTemporaryStackName(stack)?.of === own
+      ? hasTemporaryClusters && parseTemporaryStackName(stack)?.of === own
       : model.copy.of === parseTemporaryStackName(own)?.of,
   );
   if (rival === undefined) return;

@@ -36,7 +36,7 @@ export const volumeName = (digit: number): string =>
 export interface Attempt {
   time: string;
   /** NAMESPACE/NAME. Default: shop/data. */
-  claim?: string;
+  pvc?: string;
   volume: string;
   since?: string;
   generation?: string;
@@ -63,10 +63,10 @@ export const countAt = (time: string): string => String(Math.round(Date.parse(ti
 
 /** The snapshots of one attempt. Their IDs begin with `data`, `draft` or `receipt`. */
 export function snapshotsOf(attempt: Attempt): StoredSnapshot[] {
-  const { time, claim = "shop/data", form = "live", files = 1, ...rest } = attempt;
+  const { time, pvc = "shop/data", form = "live", files = 1, ...rest } = attempt;
   const { result = "complete", fault, cause, serial, ...ofVolume } = rest;
-  const [hostname = "", name = ""] = claim.split("/");
-  const id = `${claim} ${attempt.volume} ${time}`;
+  const [hostname = "", name = ""] = pvc.split("/");
+  const id = `${pvc} ${attempt.volume} ${time}`;
   const snapshot = (kind: string, path: string, fields: object): StoredSnapshot => ({
     id: `${kind} ${id}`,
     time,
@@ -103,5 +103,5 @@ export function boundClaim(volume: string, creationTimestamp: string, annotation
 
 export async function parseClaimsAndVolumes(lists: Record<string, object[]>) {
   const { objects } = clusterWith(lists);
-  return { claims: await listPvcs(objects), volumes: await listPersistentVolumes(objects) };
+  return { pvcs: await listPvcs(objects), volumes: await listPersistentVolumes(objects) };
 }

@@ -111,7 +111,7 @@ describe.each(["moment", "k8up"] as const)("with receipts of the form %s", (form
     ["no backup, but it is new", { age: 2 }, []],
     ["no backup, but the bucket is new", { settings: { created: ago(2) } }, []],
     ["a backup from the future", { backups: [{ age: 40 }, { age: -2 }] }, ["overdue"]],
-    ["backups of another PVC", { backups: [{ age: 1, claim: "blog/data" }] }, ["overdue"]],
+    ["backups of another PVC", { backups: [{ age: 1, pvc: "blog/data" }] }, ["overdue"]],
     ["an incomplete one", { backups: [{ age: 6 }, { age: 1, result: "incomplete" }] }, ["attempt"]],
     ["a failure, long ago", { backups: [{ age: 99, result: "failed" }] }, ["attempt"]],
     ["a success after a failure", { backups: [{ age: 6, result: "failed" }, { age: 1 }] }, []],
@@ -256,7 +256,7 @@ test.each([
 
 test("a removed PVC is no fault, and an unread bucket has no verdict", async () => {
   const snapshots = snapshotsOf({ time: ago(99), ...OLD });
-  const removed = judgePvcBackups({ settings: SETTINGS, claims: [], volumes: [], snapshots }, NOW);
+  const removed = judgePvcBackups({ settings: SETTINGS, pvcs: [], volumes: [], snapshots }, NOW);
   expect(removed.faults).toEqual([]);
   const objects = await parseClaimsAndVolumes(boundClaim(PRESENT, ago(99)));
   expect(judgePvcBackups({ ...objects, settings: SETTINGS, snapshots: undefined }, NOW)).toEqual({

@@ -24,8 +24,8 @@ import type { Attempt } from "./bucket";
 const at = (day: number, clock = "02:00"): string => `2027-01-0${day}T${clock}:00.000Z`;
 
 /** A backup of an earlier release. */
-const bare = (claim: string, time: string, more: Partial<Attempt> = {}): StoredSnapshot[] =>
-  snapshotsOf({ claim, time, volume: `of ${claim.replace(/.*\//, "")}`, ...more });
+const bare = (pvc: string, time: string, more: Partial<Attempt> = {}): StoredSnapshot[] =>
+  snapshotsOf({ pvc, time, volume: `of ${pvc.replace(/.*\//, "")}`, ...more });
 
 /** A backup in the run of a day, which has two PVCs. Those of one time share their attempt. */
 const inRun = (claim: string, day: number, clock: string, more: Partial<Attempt> = {}) =>

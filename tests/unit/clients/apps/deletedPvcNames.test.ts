@@ -19,10 +19,10 @@ async function observe(deletion: object) {
     "/api/v1/secrets": [{ metadata, data: { A: btoa("acme") } }],
   });
   const list = jest.spyOn(objects, "list");
-  const terminatingClaims = await findTerminatingPvcs(objects, () => objects.list(PODS), 0);
+  const terminatingPvcs = await findTerminatingPvcs(objects, () => objects.list(PODS), 0);
   const findings = findDeletedPvcs({
     ...NOTHING_OBSERVED,
-    apps: appsWith({ terminatingClaims }),
+    apps: appsWith({ terminatingPvcs }),
   });
   return { findings, requests: list.mock.calls.length };
 }

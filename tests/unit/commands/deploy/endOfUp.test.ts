@@ -59,7 +59,7 @@ describe("the effects of a plan", () => {
     [{ claimLosses: [{ name: "shop/data" }] }, true],
     [{ changes: [{ op: "update", urn: urnOf("Seed", "gitea") }] }, false],
   ])("%j let shop/data lose its volume: %s", (model, expected) => {
-    expect(effectsOf(model).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
+    expect(effectsOf(model).isPvcChangePlanned?.("shop/data", "deleted")).toBe(expected);
   });
 
   test.each([
@@ -71,8 +71,8 @@ describe("the effects of a plan", () => {
     const urn = `urn:pulumi:prod::site::pulumi-microvm:components:${parent}$microvm:index:Seed::a`;
     const old = { urn, inputs: { namespace: "git", values: "{}" } };
     const event = { resourcePreEvent: { metadata: { op, urn, old } } };
-    const { isClaimChangePlanned } = effectsOf({ changes: [{ op, urn }] }, event);
-    expect(isClaimChangePlanned?.(claim, "replaced")).toBe(expected);
+    const { isPvcChangePlanned } = effectsOf({ changes: [{ op, urn }] }, event);
+    expect(isPvcChangePlanned?.(claim, "replaced")).toBe(expected);
   });
 
   const named = (name: string) => ({ metadata: { name, namespace: "shop" } });
@@ -87,7 +87,7 @@ describe("the effects of a plan", () => {
   ])("%s %s %j lets shop/data go: %s", (op, type, inputs, expected) => {
     const urn = `urn:pulumi:prod::site::${type}::a`;
     const event = { resourcePreEvent: { metadata: { op, urn, old: { urn, inputs } } } };
-    expect(effectsOf({}, event).isClaimChangePlanned?.("shop/data", "deleted")).toBe(expected);
+    expect(effectsOf({}, event).isPvcChangePlanned?.("shop/data", "deleted")).toBe(expected);
   });
 });
 
@@ -176,7 +176,7 @@ describe("the faults of the stack", () => {
   const space = { mountPoint: "/", usedKiB: 9, freeKiB: 0 };
   test.each([
     ["Flux", fault],
-    ["data of shop/data", { kind: "survey", urn, survey: { apps: appsWith({ claims: [gone] }) } }],
+    ["data of shop/data", { kind: "survey", urn, survey: { apps: appsWith({ pvcs: [gone] }) } }],
     [
       "disk of hv1",
       { kind: "survey", urn, survey: { disks: [{ host: "hv1", space, unwrittenKiB: 1 }] } },

@@ -106,7 +106,7 @@ describe("an app that was not ready", () => {
 
   test("is awaited if the command has given it its data", async () => {
     const comeBack = () => setTimeout(() => site.list(DEPLOYMENTS, WEB_APP), 30_000);
-    const planned = planToAttach([{ claim: "shop/data" }]);
+    const planned = planToAttach([{ pvc: "shop/data" }]);
     expect((await site.around(comeBack, { planned })).last).toMatch(/^GREEN/);
   });
 
@@ -144,8 +144,8 @@ describe("a PVC", () => {
   test.each([
     ["shop/data", 0],
     ["shop/other", 5],
-  ])("with a new volume, after a plan for %s, gives %i", async (claim, expected) => {
-    const planned = planToAttach([{ claim }]);
+  ])("with a new volume, after a plan for %s, gives %i", async (pvc, expected) => {
+    const planned = planToAttach([{ pvc }]);
     expect((await site.around(replace, { planned })).code).toBe(expected);
   });
 

@@ -24,7 +24,7 @@ function restart(yes: boolean): Promise<number> {
   jest.mocked(planRestart).mockResolvedValue({
     stages: [[{ name: "kw2", host: "hv2", isRunning: true }]],
     clusterLines: [],
-    claimLosses: [{ name: "shop/data", uid: "1", volume: "pvc-1", isErased: false, node: "kw2" }],
+    pvcLosses: [{ name: "shop/data", uid: "1", volume: "pvc-1", isErased: false, node: "kw2" }],
   });
   const during = (_: string, work: () => Promise<unknown>) => work();
   const terminal = { print, note: jest.fn(), during };

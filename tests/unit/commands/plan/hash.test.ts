@@ -138,7 +138,7 @@ describe("the hash", () => {
       changed: [urnOf("MicroVm", "kw1")],
       removed: [urnOf("Volume", "v")],
       unnamed: 0,
-      unnamedClaims: 0,
+      unnamedPvcs: 0,
     });
   });
 });

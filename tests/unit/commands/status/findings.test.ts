@@ -54,7 +54,7 @@ function healthyStack(): ObservedStack {
     clusterBackups: { backups: [backupOf(3)], unread: {} },
     backupDuty: { schedule: "daily", since: 0, members: {} },
     apps: appsWith({
-      claims: [{ ...local, claim: "shop/data", place: "kw1", lostWith: ["hv1"] }],
+      pvcs: [{ ...local, claim: "shop/data", place: "kw1", lostWith: ["hv1"] }],
       dailyCheck: {
         ...SETTINGS,
         clusterSchedule: "daily",
@@ -167,7 +167,7 @@ const HARMS: Record<string, Harm> = {
   "data gone": {
     says: /data of 1 PVC is gone/,
     needsNone: [...IN_API, "claims unread"],
-    add: ({ apps }) => set(knownRows(apps?.claims)[0], { data: "gone" }),
+    add: ({ apps }) => set(knownRows(apps?.pvcs)[0], { data: "gone" }),
   },
   "data owed": {
     says: /pods of wiki wait for their data:\s+wiki\/db for the backup 5f1c2b0a/,
@@ -244,7 +244,7 @@ const HARMS: Record<string, Harm> = {
   "claims unread": {
     says: /timed out/,
     needsNone: IN_API,
-    add: ({ apps }) => set(apps, { claims: failedRead("the PVCs", "timed out") }),
+    add: ({ apps }) => set(apps, { pvcs: failedRead("the PVCs", "timed out") }),
   },
   "Services unread": {
     says: /Not read: the Services/,
@@ -259,7 +259,7 @@ const HARMS: Record<string, Harm> = {
     says: /The PVC shop\/files is deleted/,
     needsNone: IN_API,
     add: ({ apps }) =>
-      knownRows(apps?.terminatingClaims).push({ claim: "shop/files", hasVolume: true, pods: [] }),
+      knownRows(apps?.terminatingPvcs).push({ claim: "shop/files", hasVolume: true, pods: [] }),
   },
   "namespace stays": {
     says: /The namespace wiki is deleted/,

@@ -16,7 +16,7 @@ const downApps = (count: number) =>
   }));
 
 test("400 apps that are down and 300 PVCs take one screen", () => {
-  const claims = many(300, (index) => ({
+  const pvcs = many(300, (index) => ({
     claim: `shop/data-${index}`,
     size: "1Gi",
     storage: "ceph",
@@ -24,7 +24,7 @@ test("400 apps that are down and 300 PVCs take one screen", () => {
     copy: "yes",
     lostWith: [],
   }));
-  const { text, findings, apps } = statusOf({ apps: appsWith({ unready: downApps(400), claims }) });
+  const { text, findings, apps } = statusOf({ apps: appsWith({ unready: downApps(400), pvcs }) });
   expect(text).toMatch(/^and 280 more\. .* status --json$/m);
   expect(text).toMatch(/^warning 395 more of this kind: Deployment shop\/app-5, /m);
   expect(text.split("\n").length).toBeLessThan(55);
@@ -97,10 +97,10 @@ const goneClaims = (count: number, cause: string) =>
 
 test("the PVCs of a Ceph without quorum are counted, and no restore is advised", () => {
   const statusWith = (cause: string) => {
-    const claims = goneClaims(300, cause);
-    const saved = claims.map(({ claim }) => [claim, { state: "scheduled" }]);
+    const pvcs = goneClaims(300, cause);
+    const saved = pvcs.map(({ claim }) => [claim, { state: "scheduled" }]);
     const backups = { claims: Object.fromEntries(saved), faults: [] };
-    return statusOf({ apps: appsWith({ claims, backups }) }).text;
+    return statusOf({ apps: appsWith({ pvcs, backups }) }).text;
   };
   expect(statusWith("host forgotten")).toContain("pvc restore");
   const text = statusWith("quorum lost");

@@ -49,12 +49,12 @@ type Apps = AppValues & { unread?: string };
 
 function textOf({ unread, ...values }: Apps, more: Partial<ObservedStack> = {}): string {
   const apps = appsWith(values);
-  if (unread !== undefined) apps.claims = failedRead("the PVCs", unread);
+  if (unread !== undefined) apps.pvcs = failedRead("the PVCs", unread);
   return statusOf({ apps, ...more }, 80).text;
 }
 
 test("claims and losses are tables at 80 columns", () => {
-  expect(textOf({ claims: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
+  expect(textOf({ pvcs: [LOCAL, ON_CEPH] }, { losses: [loss("hv1")] }).split("\n")).toEqual([
     "PVCs:",
     "PVC                         SIZE  DATA                 SECOND HOST    BACKUP",
     "gitea/gitea-shared-storage  10Gi  kw1 on hv1           no replica     none",
@@ -77,7 +77,7 @@ test("claims and losses are tables at 80 columns", () => {
 describe("a PVC without a backup", () => {
   const statusWith = (values: AppValues, more: Partial<ObservedStack> = {}) =>
     statusOf({
-      apps: appsWith({ claims: [LOCAL, ON_CEPH], ...values }),
+      apps: appsWith({ pvcs: [LOCAL, ON_CEPH], ...values }),
       giteaClaim: LOCAL.claim,
       ...more,
     });
@@ -101,7 +101,7 @@ describe("a PVC without a backup", () => {
   });
 
   test.each([
-    { excludedClaims: ["shop/data"] },
+    { excludedPvcs: ["shop/data"] },
     inBucket({ state: "excluded" }),
     inBucket({ newest: new Date().toISOString() }),
   ])("is no longer named with an exclusion or a backup: %j", (values) => {
@@ -147,11 +147,11 @@ test("nothing is called left over while the stack differs from its site file", (
 });
 
 test.each<[string, Apps, boolean]>([
-  ["claims elsewhere", { claims: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
-  ["a claim of that VM", { claims: [LOCAL] }, false],
-  ["a claim of a former worker", { claims: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
-  ["a pool that lacks copies", { claims: [{ ...ON_CEPH, copy: "degraded" }] }, false],
-  ["a claim whose data is gone", { claims: [{ ...GONE, place: "kw2" }] }, false],
+  ["claims elsewhere", { pvcs: [ON_CEPH, { ...LOCAL, place: "kw2" }] }, true],
+  ["a claim of that VM", { pvcs: [LOCAL] }, false],
+  ["a claim of a former worker", { pvcs: [{ ...LOCAL, storage: "stranded", place: "" }] }, false],
+  ["a pool that lacks copies", { pvcs: [{ ...ON_CEPH, copy: "degraded" }] }, false],
+  ["a claim whose data is gone", { pvcs: [{ ...GONE, place: "kw2" }] }, false],
   ["claims that were not read", { unread: "no route" }, false],
 ])("a retained volume and %s", (_, apps, advisesPurge) => {
   const orphans = [{ host: "hv1", kind: "volume", name: "kw1.var", text: "a retained volume" }];
@@ -180,8 +180,8 @@ test.each<[string, PvcStatus["data"], boolean]>([
     drifted: [],
     reason: "",
   };
-  const claims = [{ ...LOCAL, data, lostWith: [hypervisor] }];
-  const text = textOf({ claims }, { orphans, vms: asRead([vm]) });
+  const pvcs = [{ ...LOCAL, data, lostWith: [hypervisor] }];
+  const text = textOf({ pvcs }, { orphans, vms: asRead([vm]) });
   expect(text.includes("purge")).toBe(advisesPurge);
   expect(text).not.toContain("--erase");
 });
@@ -191,13 +191,13 @@ test.each([
   ["git/gitea-shared-storage", false],
   [undefined, false],
 ])("if our Gitea has the PVC %s, up refills the lost one: %s", (giteaClaim, isRefilled) => {
-  const text = textOf({ claims: [GONE] }, { giteaClaim });
+  const text = textOf({ pvcs: [GONE] }, { giteaClaim });
   expect(text.includes("To bring Gitea back")).toBe(isRefilled);
   expect(text.includes("knows of no backup")).toBe(!isRefilled);
 });
 
 test("a claim whose data is gone is named, and no host has its only copy", () => {
-  const text = textOf({ claims: [GONE, ON_CEPH] });
+  const text = textOf({ pvcs: [GONE, ON_CEPH] });
   expect(text).toMatch(/^gitea\/gitea-shared-storage +10Gi +gone /m);
   expect(text).toContain("is gone:\n  gitea/gitea-shared-storage: its directory is missing on kw1");
   expect(text).not.toMatch(/only copy|Nothing is down or at risk|.{81}/);

@@ -207,7 +207,7 @@ test("the error at the limit names the budget; the node is schedulable again", a
 });
 
 test("the remedy for the only pod under an operator's budget lets the next drain end", async () => {
-  const cluster = new Cluster([pod("pg-1", { claims: ["pg-1"] })]);
+  const cluster = new Cluster([pod("pg-1", { pvcs: ["pg-1"] })]);
   cluster.held.set("pg-1", Infinity);
   cluster.budgets = [{ ...budget, healthy: 1, needed: 1, expected: 1, isOperated: true }];
   const refusal = await cluster.drain().then(String, String);

@@ -72,8 +72,8 @@ describe("the data of a local volume", () => {
     ["that has left, beside a silent one", undefined, /out of reach[^]*No disk of kw3 was read/],
   ])("is not called gone with a worker %s", async (_, exists, says) => {
     const disks = { members: { kw3: MEMBERS.kw3 }, ...(exists !== undefined && disk(exists)) };
-    const claims = await claimsIn({ [VOLUMES]: [local("old")] }, disks);
-    const { text, isFine } = statusOf({ apps: appsWith({ claims }) });
+    const pvcs = await claimsIn({ [VOLUMES]: [local("old")] }, disks);
+    const { text, isFine } = statusOf({ apps: appsWith({ pvcs }) });
     expect({ text, isFine }).toEqual({ text: expect.stringMatching(says), isFine: false });
     expect(text).not.toMatch(/gone|start empty/);
   });

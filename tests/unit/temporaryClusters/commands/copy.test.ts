@@ -77,7 +77,7 @@ describe("the hosts of a removal", () => {
   const deployed = state([provider, claim("hv1", [{ name: "web" }]), claim("hv2", [])]);
 
   test("come from the state, and only those with VMs must answer", () => {
-    const expected = { hosts: ["hv1", "hv2"], required: ["hv1"], isCopy: true };
+    const expected = { hosts: ["hv1", "hv2"], required: ["hv1"], isTemporary: true };
     expect(findRemovalHosts(deployed, undefined)).toMatchObject(expected);
   });
 
@@ -92,7 +92,7 @@ describe("the hosts of a removal", () => {
     const pending = { resource: claim("hv2", [{ name: "web" }]) };
     expect(findRemovalHosts(state([provider], [pending]), undefined).required).toEqual(["hv2"]);
     const lasting = resource("microvm:index:Hypervisor", { host: "hv1", wants: [] });
-    const expected = { required: ["hv1"], isCopy: false };
+    const expected = { required: ["hv1"], isTemporary: false };
     expect(findRemovalHosts(state([provider, lasting]), undefined)).toMatchObject(expected);
   });
 

@@ -33,7 +33,7 @@ jest.mock("../../../../src/temporaryClusters/commands/hosts", () => ({
     config: { identityFiles: [] },
     hosts: ["hv1", "hv2"],
     required: ["hv1"],
-    isCopy: true,
+    isTemporary: true,
   }),
 }));
 

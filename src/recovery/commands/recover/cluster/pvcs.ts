@@ -39,9 +39,9 @@ export async function settleNamespaces(
   const settle = async (namespace: string): Promise<void> => {
     try {
       const dialog = { listedPods: [], confirmLosses: refuseLosses };
-      for (const { claim, source } of await settleOwedData(work, namespace, dialog)) {
-        const isMade = (await getPvc(work.objects, splitPvcTitle(claim))) !== undefined;
-        print(`${claim} ${isMade ? describeGivenData(source) : NOT_MADE}.`);
+      for (const { pvc, source } of await settleOwedData(work, namespace, dialog)) {
+        const isMade = (await getPvc(work.objects, splitPvcTitle(pvc))) !== undefined;
+        print(`${pvc} ${isMade ? describeGivenData(source) : NOT_MADE}.`);
         served.add(namespace);
         lastServed = new Date().toISOString();
         goOn();
@@ -53,7 +53,7 @@ export async function settleNamespaces(
   };
   goOn();
   const settled = poll(pace, async ({ count }) => {
-    const all = await listOpenClaims(work, planned);
+    const all = await listOpenPvcs(work, planned);
     const open = all.filter(
       ({ claim, source }) => !failures.has(claim.namespace) && source.kind !== "undecided",
     );
@@ -71,12 +71,12 @@ export async function settleNamespaces(
     });
   });
   await endsInTime(settled);
-  const left = (await listOpenClaims(work, planned)).filter(({ isMade }) => isMade);
+  const left = (await listOpenPvcs(work, planned)).filter(({ isMade }) => isMade);
   return { waiting: left.map(({ claim }) => pvcTitle(claim)), failures };
 }
 
 /** Those that are still owed their data. */
-async function listOpenClaims(
+async function listOpenPvcs(
   { objects }: PvcWorkWithHosts,
   planned: readonly PlannedData[],
 ): Promise<(PlannedData & { isMade: boolean })[]> {

@@ -17,12 +17,12 @@ export interface SurveyedVolume {
   /** A static volume can be made again under its name, but not with this. */
   uid: string;
   /** NAMESPACE/NAME. */
-  claim: string;
+  pvc: string;
   /** `gone`: its own node does not have it. */
   data: VolumeData["data"];
   /** Why only the user can replace the lost data. */
   doubt?: "Ceph lost" | "Ceph down" | "worker left" | undefined;
-  /** When it became the claim's volume, in milliseconds since the epoch. */
+  /** When it became the PVC's volume, in milliseconds since the epoch. */
   since: number;
   /** 0 if no command has noted one. */
   generation: number;
@@ -86,7 +86,7 @@ export async function surveyVolumes(
       generation: readNotedGeneration(volume),
       isChosen: PVC_DATA_SINCE in metadata.annotations,
       restoredFrom: metadata.annotations[RESTORED_SNAPSHOT],
-      claim: pvcTitle(spec.claimRef),
+      pvc: pvcTitle(spec.claimRef),
       ...verdict,
       // Only a provisioner makes the directory of such a volume, and only once.
       isMountable: verdict.data !== "gone" || !spec.local || !isProvisionedName(metadata.name),

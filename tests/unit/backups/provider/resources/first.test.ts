@@ -35,7 +35,7 @@ const claim = (name: string, volumeName: string) => ({
   spec: { volumeName },
 });
 const saved = (name: string) => ({
-  claims: [name],
+  pvcs: [name],
   outcomes: [{ claim: name, result: "complete" }],
 });
 
@@ -82,8 +82,8 @@ test("it names what has no backup and why, and leaves that to the schedule", asy
     .mocked(backUpPvcs)
     .mockResolvedValue([
       saved("shop/data"),
-      { claims: ["shop/a", "shop/b"], outcomes: [], error },
-      { claims: ["shop/db"], outcomes: [torn] },
+      { pvcs: ["shop/a", "shop/b"], outcomes: [], error },
+      { pvcs: ["shop/db"], outcomes: [torn] },
     ]);
   jest.mocked(listPvcs).mockResolvedValue([claim("data", "pv"), claim("idle", "")]);
   jest.mocked(readClusterUpload).mockResolvedValue({ name: "old", fault: "" });

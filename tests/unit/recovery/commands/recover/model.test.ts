@@ -59,7 +59,7 @@ test.each([
 /** Each mutation still names the data that it leaves, so only the strict rule can find it. */
 const takesNewestSnapshot: Decisions["planClaims"] = (facts) =>
   planPvcsForRecovery(facts).map((one) => {
-    const all = (facts.snapshots.get(one.claim) ?? []).toSorted((a, b) =>
+    const all = (facts.snapshots.get(one.pvc) ?? []).toSorted((a, b) =>
       a.time.localeCompare(b.time),
     );
     const newest = all.findLast(({ receipt }) => receipt?.result === "complete");
@@ -93,7 +93,7 @@ const neverAdopts: Decisions["planClaims"] = (facts) =>
     if (one.action !== "adopt") return one;
     const directories = [...one.other.directories, { ...one, vm: one.node, isOwn: true }];
     const other = { ...one.other, directories };
-    return { claim: one.claim, action: "undecided", doubt: "maybe a copy", other };
+    return { pvc: one.pvc, action: "undecided", doubt: "maybe a copy", other };
   });
 
 const holdsOnlyDecided: Decisions["planData"] = (claims, facts) =>

@@ -23,9 +23,9 @@ const backup = (day: number, of: number, accepted = false): PvcSnapshot => ({
     accepted,
   },
 });
-const bound = (claim: string, data: "present" | "gone", day = 1) => ({
+const bound = (pvc: string, data: "present" | "gone", day = 1) => ({
   name: `pvc-${day}`,
-  claim,
+  pvc,
   data,
   node: "kw1",
   since: dayOf(day),
@@ -63,7 +63,7 @@ function planWith(changes: Partial<PvcFacts>, isCephLost = false) {
     survey: { forgotten: [], hosts: [], members: [{}], recorded: {}, judged: [], choices: {} },
     losses: { newVms: [], unreplaced: [], reinstalled: [], isClusterLost: true },
     backup: { verified: { made: new Date(dayOf(2)) }, place: "on hv1" },
-    claims: planPvcsForRecovery(facts),
+    pvcs: planPvcsForRecovery(facts),
     facts,
     isCephLost,
     remarks: [],

@@ -13,7 +13,7 @@ import { recoveryRecord } from "../../../../../src/recovery/contract/recovery";
 import { listPlannedData } from "../../../../../src/recovery/commands/recover/plannedData";
 import { toOpenRecovery } from "../../../../../src/recovery/commands/recover/record";
 
-const claim = "shop/db";
+const pvc = "shop/db";
 const dayOf = (day: number) => Date.UTC(2027, 0, day);
 const timeOf = (day: number) => new Date(dayOf(day)).toISOString();
 /** The claim has got pvc-N on the day N. */
@@ -37,12 +37,12 @@ const skewed = (days: number, one: PvcSnapshot): PvcSnapshot => {
   const receipt = one.receipt && { ...one.receipt, since: shift(one.receipt.since) };
   return { ...one, time: shift(one.time), receipt };
 };
-const backups = (...all: PvcSnapshot[]) => ({ snapshots: new Map([[claim, all]]) });
+const backups = (...all: PvcSnapshot[]) => ({ snapshots: new Map([[pvc, all]]) });
 const volume = (data: "present" | "gone" | "unknown", day = 1, more = {}) => ({
   volumes: [
     {
       name: `pvc-${day}`,
-      claim,
+      pvc,
       data,
       node: "kw1",
       since: dayOf(day),
@@ -65,18 +65,18 @@ const withoutReceipt = (day: number, files: number) => ({
 const RUNNING = { cluster: { state: "running" as const } };
 const owed = (source: DataSource, ready?: string) => ({
   ...RUNNING,
-  owed: [{ claim, source, ready }],
+  owed: [{ pvc, source, ready }],
 });
 const OWED_BACKUP = owed({ kind: "backup", snapshot: "day-2" });
 /** As 0.18.0 has left it on a host. */
 const earlierRecord = (step: object) => {
-  const claims = [{ claim, ...step }];
+  const claims = [{ claim: pvc, ...step }];
   const stored = { version: 1, since: timeOf(4), isClusterReplaced: true, lostVms: [], claims };
   return { ...RUNNING, recovery: toOpenRecovery(recoveryRecord.parse(stored)) };
 };
 const EARLIER = earlierRecord({ action: "restore", snapshot: "day-2", time: timeOf(2) });
 
-const ADOPT = { claim, action: "adopt", volume: "pvc-1", node: "kw1", path: "/pvc-1" } as const;
+const ADOPT = { pvc, action: "adopt", volume: "pvc-1", node: "kw1", path: "/pvc-1" } as const;
 const MAYBE_A_COPY = { doubt: "maybe a copy", other: { snapshots: [{ id: "day-3" }] } };
 const CHOSEN = { isChosen: true };
 const NO_BACKUPS = { snapshots: new Map() };
@@ -89,7 +89,7 @@ const factsWith = (facts: Partial<PvcFacts>): PvcFacts => ({
   ...volume("gone"),
   ...backups(backup(2, 1), backup(3, 1)),
   cluster: { state: "from backup", made: dayOf(2) },
-  stated: [claim],
+  stated: [pvc],
   isBucketUnread: false,
   directories: [],
   unreadVms: [],
@@ -343,14 +343,14 @@ test.each([
   ["nine days of later backups", [backup(3, 3), backup(12, 3)], "deleted"],
 ])("a PVC that only its backups tell of, beside %s", (_, ofOther, action) => {
   const snapshots = new Map([
-    [claim, [backup(2, 1)]],
+    [pvc, [backup(2, 1)]],
     [
       "wiki/pages",
       ofOther.map((one) => ({ ...one, storedAs: { namespace: "wiki", name: "pages" } })),
     ],
   ]);
   const facts = factsWith({ cluster: { state: "new" }, volumes: [], stated: [], snapshots });
-  expect(planPvcsForRecovery(facts)[0]).toMatchObject({ claim, action });
+  expect(planPvcsForRecovery(facts)[0]).toMatchObject({ pvc, action });
 });
 
 function textOf(changes: Partial<PvcFacts>) {
@@ -393,10 +393,7 @@ test.each<[string, Partial<PvcFacts>, string[]]>([
 
 describe("a claim that has got the volume of shop/old", () => {
   const before: [string, PvcSnapshot[]] = ["shop/old", [backup(2, 1)]];
-  const snapshots = new Map([
-    before,
-    [claim, [backup(5, 1, { since: timeOf(4), accepted: true })]],
-  ]);
+  const snapshots = new Map([before, [pvc, [backup(5, 1, { since: timeOf(4), accepted: true })]]]);
 
   test("is the only one to get its directory", () => {
     const facts = { cluster: { state: "new" as const }, volumes: [], snapshots, ...onDisk(1) };
@@ -404,7 +401,7 @@ describe("a claim that has got the volume of shop/old", () => {
   });
 
   test("gets no backup in place of the volume that the cluster knows by the old name", () => {
-    const text = textOf({ snapshots, ...volume("present", 1, { claim: "shop/old" }) });
+    const text = textOf({ snapshots, ...volume("present", 1, { pvc: "shop/old" }) });
     expect(text).toMatch(/^is not restored[^]*reattach pvc-1 --pvc shop\/db/);
   });
 

@@ -23,11 +23,11 @@ async function recover(
   { action = "keep", stated = ["shop/data"], unread = new Array<object>() },
   change: (site: Site) => void = () => undefined,
 ) {
-  const volumes = [{ claim: "shop/data", name: "pvc-1", uid: "pvc-1" }];
+  const volumes = [{ pvc: "shop/data", name: "pvc-1", uid: "pvc-1" }];
   const plan = {
     losses: { isClusterLost: true },
     backup: {},
-    claims: [{ claim: "shop/data", action }],
+    pvcs: [{ pvc: "shop/data", action }],
     facts: { cluster: { state: "from backup" }, directories: [], stated, volumes },
   };
   jest.mocked(findStrayDirectories).mockResolvedValue({ directories: [], unread });
@@ -84,7 +84,7 @@ test.each([
   const directories = pods.map((pod, index) => ({ pod, volume: `pvc-${index}`, vm: "kw1" }));
   jest.mocked(findStrayDirectories).mockResolvedValue({ directories, unread: [] });
   const seeds = [{ name: "gitea", releases: [{ namespace: "git", releaseName: "gitea" }] }];
-  const plan = { claims: [], facts: { cluster: { state: "new" }, directories } };
+  const plan = { pvcs: [], facts: { cluster: { state: "new" }, directories } };
   const recovery = { model: { cluster: {}, gitOps: { seeds } }, plan };
   const findings = await findDataLeftOnDisks(recovery);
   expect(findings).toHaveLength(isNamed ? 1 : 0);

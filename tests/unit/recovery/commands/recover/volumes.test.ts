@@ -56,8 +56,8 @@ test.each([
   const record = { claim, source: { kind: "backup" }, former: "pvc-old", filled: "pvc-new" };
   const volumes = ["pvc-old", "pvc-new", "pvc-older"].map(released);
   expect(await surveyAll(volumes, undefined, disks, false, [record])).toMatchObject({
-    surveyed: [{ name: "pvc-old", claim: "shop/data" }],
-    owed: [{ claim: "shop/data", ready, isBegun: false }],
+    surveyed: [{ name: "pvc-old", pvc: "shop/data" }],
+    owed: [{ pvc: "shop/data", ready, isBegun: false }],
   });
 });
 
@@ -70,7 +70,7 @@ test.each([{}, undefined])(
   "a user's PVC that looks like an interim one counts: %j",
   async (has) => {
     const found = await survey([volume("restore-1798980000", {})], has);
-    expect(found).toMatchObject([{ claim: "shop/restore-1798980000" }]);
+    expect(found).toMatchObject([{ pvc: "shop/restore-1798980000" }]);
   },
 );
 
@@ -79,7 +79,7 @@ test("an interim PVC is known by its mark, by that of its volume, or by its PVC"
   const filled = { ...interim, metadata: { name: "pvc-new", annotations: MARK } };
   expect(await survey([interim], MARK)).toEqual([]);
   expect(await survey([filled])).toEqual([]);
-  expect(await survey([interim, volume("data", {})])).toMatchObject([{ claim: "shop/data" }]);
+  expect(await survey([interim, volume("data", {})])).toMatchObject([{ pvc: "shop/data" }]);
 });
 
 test.each([

@@ -41,7 +41,7 @@ const worker = (node: string, spareGiB: number, takesAnyPod = true): WorkerRoom 
 });
 const volume = (name: string, data: "gone" | "present", node?: string) => ({
   name,
-  claim: `shop/${name}`,
+  pvc: `shop/${name}`,
   data,
   node,
   since: Date.parse(timeOf(1)),
@@ -169,7 +169,7 @@ describe("a PVC that gets a backup", () => {
 
   test("continues where an interrupted restore has begun", () => {
     const source = { kind: "backup", snapshot: "db-2", node: "kw1" } as const;
-    const owed = [{ claim: "shop/db", source, isBegun: true }];
+    const owed = [{ pvc: "shop/db", source, isBegun: true }];
     expect(plan({ owed, workers: [worker("kw1", 0), worker("kw2", 9)] }).nodes[0]).toBe("kw1");
   });
 

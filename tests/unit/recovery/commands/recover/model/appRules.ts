@@ -22,23 +22,23 @@ export const MIXES_RUNS = "gives an app the backups of two runs";
 export function judgeStarts({ world, facts, claims }: Case, empty: readonly string[]): string[] {
   return claims.flatMap((one) => {
     const fate = describePvcFate(one, facts);
-    const isUnfilled = world.startedEmpty.has(world.cluster.bound.get(one.claim)?.name ?? "");
-    const isKnown = facts.recovery?.unheld.includes(one.claim) === true;
+    const isUnfilled = world.startedEmpty.has(world.cluster.bound.get(one.pvc)?.name ?? "");
+    const isKnown = facts.recovery?.unheld.includes(one.pvc) === true;
     if (isUnfilled && isKnown && one.action === "keep") return RUNS_EMPTY;
     const isNamed = /starts empty|gets a new volume|seems deleted|was not checked/.test(fate);
-    return empty.includes(one.claim) && !isNamed ? RUNS_EMPTY : [];
+    return empty.includes(one.pvc) && !isNamed ? RUNS_EMPTY : [];
   });
 }
 
 export function judgeOwedSources(judged: Case, { counts }: Report): string[] {
   const { world, facts } = judged;
   counts.owed += facts.owed.length;
-  return facts.owed.flatMap(({ claim, source }) => {
-    const snapshots = world.snapshots.get(claim) ?? [];
+  return facts.owed.flatMap(({ pvc, source }) => {
+    const snapshots = world.snapshots.get(pvc) ?? [];
     // The cluster's backup has brought back the record of a wait that has ended since.
     const made = facts.cluster.state === "from backup" ? facts.cluster.made : Infinity;
-    if (facts.snapshots.get(claim)?.some(({ time }) => Date.parse(time) > made)) return [];
-    const result = findResult(claim, judged);
+    if (facts.snapshots.get(pvc)?.some(({ time }) => Date.parse(time) > made)) return [];
+    const result = findResult(pvc, judged);
     if (source.kind === "backup") {
       const hasData = snapshots.some(({ id, writes }) => id === source.snapshot && writes.length);
       return hasData && result !== source.snapshot ? DROPS_SOURCE : [];
@@ -52,17 +52,17 @@ export function judgeOwedSources(judged: Case, { counts }: Report): string[] {
 export function judgeHalves(judged: Case, { counts }: Report): string[] {
   const { world, facts, claims } = judged;
   const text = describeMomentsOfApps(claims, facts).join("\n");
-  const app = claims.filter(({ claim }) => namespaceOf(claim) === "shop" && world.git.has(claim));
+  const app = claims.filter(({ pvc }) => namespaceOf(pvc) === "shop" && world.git.has(pvc));
   const lost = app.flatMap((one) => {
     if (one.action !== "restore") return [];
-    const all = world.snapshots.get(one.claim) ?? [];
+    const all = world.snapshots.get(one.pvc) ?? [];
     const taken = all.find(({ id }) => id === one.snapshot.id);
     const isRecorded = (id: string) =>
-      facts.snapshots.get(one.claim)?.some((each) => each.id === id && each.receipt?.run);
+      facts.snapshots.get(one.pvc)?.some((each) => each.id === id && each.receipt?.run);
     const usable = all.filter((each) => each.isWhole && each.volume === taken?.volume);
     const runs = usable.filter(({ id }) => isRecorded(id)).map(({ run }) => run);
     const isChosen =
-      facts.owed.some(({ claim }) => claim === one.claim) ||
+      facts.owed.some(({ pvc }) => pvc === one.pvc) ||
       facts.volumes.some(({ restoredFrom }) => restoredFrom === taken?.id);
     return { run: taken?.run ?? 0, runs, isChosen, isRecorded: isRecorded(one.snapshot.id) };
   });

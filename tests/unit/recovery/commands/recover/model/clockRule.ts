@@ -26,8 +26,8 @@ export function judgeClocks({ world, facts, claims }: Case, decisions: Decisions
   const isCounted = listed.every(({ tags }) => tags?.some((tag) => tag.startsWith("generation=")));
   if (!isCounted || facts.isBucketUnread) return [];
   // Only times tell whether a wait or a PVC has ended before the cluster's backup.
-  const isKnown = ({ claim }: PlannedPvc) =>
-    facts.stated.includes(claim) || facts.volumes.some((one) => one.claim === claim);
+  const isKnown = ({ pvc }: PlannedPvc) =>
+    facts.stated.includes(pvc) || facts.volumes.some((one) => one.pvc === pvc);
   const asksTimes = facts.owed.length > 0 || !claims.every(isKnown);
   if (facts.cluster.state === "from backup" && asksTimes) return [];
   const skewed = decisions.planClaims({ ...facts, snapshots: sortByPvc(listed.map(skew)) });

@@ -195,8 +195,8 @@ export class History {
     const former = world.hosts.filter(({ isForgotten }) => isForgotten);
     const first = dice.pick(Object.values(world.vms)).host;
     const lost = world.openHosts.filter((host) => host === first || dice.chance(0.1));
-    for (const { claim, node } of world.cluster.bound.values()) {
-      if (lost.includes(world.vms[node].host) && dice.chance(0.2)) this.backUpApp(claim, "killed");
+    for (const { pvc, node } of world.cluster.bound.values()) {
+      if (lost.includes(world.vms[node].host) && dice.chance(0.2)) this.backUpApp(pvc, "killed");
     }
     for (const host of lost) this.lose(host);
     for (const host of former) {

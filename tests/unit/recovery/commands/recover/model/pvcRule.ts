@@ -105,9 +105,9 @@ function lacksOtherHalf(id: string, claim: string, { world, facts, claims }: Cas
   const run = world.snapshots.get(claim)?.find((one) => one.id === id)?.run;
   const isRecorded = facts.snapshots.get(claim)?.some((one) => one.id === id && one.receipt?.run);
   return claims.some((other) => {
-    if (other.action !== "restore" || other.claim === claim || run === undefined) return false;
-    if (namespaceOf(other.claim) !== namespaceOf(claim)) return false;
-    const taken = world.snapshots.get(other.claim)?.find((one) => one.id === other.snapshot.id);
+    if (other.action !== "restore" || other.pvc === claim || run === undefined) return false;
+    if (namespaceOf(other.pvc) !== namespaceOf(claim)) return false;
+    const taken = world.snapshots.get(other.pvc)?.find((one) => one.id === other.snapshot.id);
     return !isRecorded || taken?.run !== run;
   });
 }
@@ -132,12 +132,12 @@ function looksReplaced(id: string, claim: string, judged: Case): boolean {
 
 function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): string {
   const parts = [
-    facts.volumes.find((one) => one.claim === claim),
+    facts.volumes.find((one) => one.pvc === claim),
     ...(facts.snapshots.get(claim) ?? []),
     ...facts.directories,
     facts.recovery,
     ...facts.owed,
-    claims.find((one) => one.claim === claim),
+    claims.find((one) => one.pvc === claim),
   ];
   const where = `${claim} has its newest data in ${holders.map(({ id }) => id).join()}`;
   return [where, ...parts.flatMap((one) => (one ? JSON.stringify(one) : []))].join("\n    ");
@@ -145,12 +145,12 @@ function describeCase(claim: string, holders: Copy[], { facts, claims }: Case): 
 
 /** Whether the owner learns of the copy from the plan, and of the way to it. */
 function isNamed(claim: string, { id, node }: Copy, { facts, claims }: Case): boolean {
-  const planned = claims.find((one) => one.claim === claim);
+  const planned = claims.find((one) => one.pvc === claim);
   const fate = planned ? describePvcFate(planned, facts) : "";
   if (fate.includes("starts empty")) return false;
   const text = withoutCommandMarks(describeUnusedData(claims, facts).join("\n"));
   if (text.includes("Only the running cluster can tell")) return true;
-  const bound = facts.volumes.find((one) => one.claim === claim);
+  const bound = facts.volumes.find((one) => one.pvc === claim);
   if (bound?.data === "unknown" && fate.includes("was not checked")) return true;
   if (node === undefined) {
     // The owner has added --skip-unreadable.
@@ -175,10 +175,10 @@ interface Sighting {
  * doubt about its last volume, and about what is left of that.
  */
 function findShownCopy(claim: string, facts: PvcFacts): string | undefined {
-  const bound = facts.volumes.find((one) => one.claim === claim);
+  const bound = facts.volumes.find((one) => one.pvc === claim);
   const volume = findShownVolume(claim, facts);
   // A claim that is owed data keeps its source. appRules.ts judges that.
-  const isOwed = facts.owed.some((one) => one.claim === claim);
+  const isOwed = facts.owed.some((one) => one.pvc === claim);
   if (volume === undefined || isOwed) return undefined;
   const isBound = bound?.name === volume;
   if (isBound && bound.data !== "gone") return volume;
@@ -200,7 +200,7 @@ function isLastByGeneration(volume: string, claim: string, facts: PvcFacts): boo
     receipt ? { name: receipt.volume, generation: receipt.generation ?? 0 } : [],
   );
   if (!seen.some(({ generation }) => generation > 0)) return false;
-  const bound = facts.volumes.find((one) => one.claim === claim);
+  const bound = facts.volumes.find((one) => one.pvc === claim);
   if (bound && (bound.generation > 0 || !seen.some(({ name }) => name === bound.name))) {
     if (bound.generation === 0) return false;
     seen.push(bound);
@@ -211,7 +211,7 @@ function isLastByGeneration(volume: string, claim: string, facts: PvcFacts): boo
 
 function findShownVolume(claim: string, facts: PvcFacts): string | undefined {
   const { cluster, recovery, stated } = facts;
-  const bound = facts.volumes.find((one) => one.claim === claim);
+  const bound = facts.volumes.find((one) => one.pvc === claim);
   const snapshots = facts.snapshots.get(claim) ?? [];
   if (cluster.state === "not read" || facts.isBucketUnread) return undefined;
   // Backups alone do not show that an app still has the claim.

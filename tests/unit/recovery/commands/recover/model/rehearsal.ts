@@ -31,14 +31,14 @@ export function rehearseRecovery(world: World): Machines | undefined {
     const vm = { name, host, born: world.now, filesMade: world.now, startsWithHost: true };
     host.vms[name] = { ...vm, disk: new Map(), ...(name === "kc1" && { cluster }) };
   }
-  for (const [claim, { name: volume }] of world.cluster.bound) {
-    const from = world.snapshots.get(claim)?.findLast((one) => one.volume === volume);
+  for (const [pvc, { name: volume }] of world.cluster.bound) {
+    const from = world.snapshots.get(pvc)?.findLast((one) => one.volume === volume);
     if (!from?.isWhole) continue;
     const since = world.tick();
     const name = `${REHEARSED}${since}`;
     host.vms[NODES[0]]?.disk.set(name, from.writes);
     const generation = world.noteChoice(cluster);
-    cluster.bound.set(claim, { claim, name, node: NODES[0], since, isChosen: true, generation });
+    cluster.bound.set(pvc, { pvc, name, node: NODES[0], since, isChosen: true, generation });
   }
   return host.vms;
 }

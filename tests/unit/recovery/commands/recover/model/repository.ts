@@ -16,7 +16,7 @@ export const ENDINGS = ["complete", "incomplete", "killed"] as const;
 export type Ending = (typeof ENDINGS)[number];
 
 export interface Attempt {
-  claim: string;
+  pvc: string;
   /** That of the volume. */
   name: string;
   since: number;
@@ -42,7 +42,7 @@ export interface Snapshot {
 }
 
 const iso = (time: number) => new Date(time).toISOString();
-const nameOf = ({ claim }: Attempt) => claim.split("/")[1] ?? "";
+const nameOf = ({ pvc }: Attempt) => pvc.split("/")[1] ?? "";
 const describeVolume = ({ name, since, isChosen }: Attempt) => ({
   volume: name,
   since: iso(since),
@@ -74,7 +74,7 @@ export class Repository {
     const ofRun = run.isRecorded
       ? { attempt: id + node, run: id, runTime: iso(run.time), runPvcs: String(run.count), node }
       : { attempt: String(time) };
-    const present = findPresentGeneration(attempt, this.receipts.get(attempt.claim) ?? []);
+    const present = findPresentGeneration(attempt, this.receipts.get(attempt.pvc) ?? []);
     const generation = present === Infinity ? serial : present;
     this.count(attempt, generation, ending === "killed" ? generation : serial);
     const fields = { ...ofRun, ...describeVolume(attempt), generation: String(generation) };
@@ -105,9 +105,9 @@ export class Repository {
     this.list(attempt, `/receipt?${new URLSearchParams(fields).toString()}`);
   }
 
-  private count({ claim, name: volume }: Attempt, generation: number, serial: number) {
-    const receipt = { claim, result: "complete", volume, generation } as const;
-    this.receipts.set(claim, [...(this.receipts.get(claim) ?? []), { receipt }]);
+  private count({ pvc, name: volume }: Attempt, generation: number, serial: number) {
+    const receipt = { claim: pvc, result: "complete", volume, generation } as const;
+    this.receipts.set(pvc, [...(this.receipts.get(pvc) ?? []), { receipt }]);
     this.highest = Math.max(this.highest, generation, serial);
   }
 
@@ -117,7 +117,7 @@ export class Repository {
     this.listed.push({
       id,
       time: iso(attempt.time),
-      hostname: attempt.claim.split("/")[0] ?? "",
+      hostname: attempt.pvc.split("/")[0] ?? "",
       paths: [path],
       tags: toSnapshotTags(fields),
       content: { files: length, bytes: length },
@@ -125,11 +125,7 @@ export class Repository {
     return id;
   }
 
-  private note(
-    { claim, name, since, writes, run }: Attempt,
-    id: string,
-    result: Ending | undefined,
-  ) {
+  private note({ pvc, name, since, writes, run }: Attempt, id: string, result: Ending | undefined) {
     const isWhole = (result ?? "complete") === "complete";
     const snapshot = {
       id,
@@ -139,6 +135,6 @@ export class Repository {
       isWhole,
       writes: isWhole ? writes : [],
     };
-    this.snapshots.set(claim, [...(this.snapshots.get(claim) ?? []), snapshot]);
+    this.snapshots.set(pvc, [...(this.snapshots.get(pvc) ?? []), snapshot]);
   }
 }

@@ -130,9 +130,9 @@ export function readClaims(
       if (unreadVms.includes(one.node)) return { ...one, data: "unknown" };
       return { ...one, data: exists(one.name) ? "present" : "gone" };
     }),
-    owed: waits.map(([claim, { source, filled }]) => {
+    owed: waits.map(([pvc, { source, filled }]) => {
       const due = source.kind === "volume" ? source.volume : filled;
-      return { claim, source, ready: exists(due) ? due : undefined };
+      return { pvc, source, ready: exists(due) ? due : undefined };
     }),
     workers: NODES.map((node) => ({ node, spareBytes: Infinity, takesAnyPod: true })),
     isLocal: () => true,

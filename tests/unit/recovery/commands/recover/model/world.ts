@@ -23,7 +23,7 @@ const BACKUPS_ON_HOST = 3;
 const YEAR = 365 * 24 * 3_600_000;
 
 export interface Binding {
-  claim: string;
+  pvc: string;
   name: string;
   node: Node;
   since: number;
@@ -366,16 +366,16 @@ export class World {
   }
 
   /** Makes the claim again with this volume, and releases its present one. */
-  bind(claim: string, name: string, more: Partial<Binding> = {}) {
+  bind(pvc: string, name: string, more: Partial<Binding> = {}) {
     const { bound, released } = this.cluster;
-    const former = bound.get(claim)?.name;
-    if (former !== undefined) released.set(former, claim);
+    const former = bound.get(pvc)?.name;
+    if (former !== undefined) released.set(former, pvc);
     released.delete(name);
-    this.cluster.waits.delete(claim);
+    this.cluster.waits.delete(pvc);
     const node = NODES.find((one) => this.vms[one].disk.has(name)) ?? "kw1";
     const generation = more.isChosen === false ? 0 : this.noteChoice(this.cluster);
-    bound.set(claim, {
-      claim,
+    bound.set(pvc, {
+      pvc,
       name,
       node,
       since: this.tick(),
@@ -461,9 +461,9 @@ export class World {
   }
 
   /** The later wrapper of K8up has refused to back such a volume up. */
-  private isReplaced({ claim, name, since }: Binding) {
+  private isReplaced({ pvc, name, since }: Binding) {
     const isLater = (one: Snapshot) => one.volume !== name && (one.since ?? 0) > since;
-    return this.snapshots.get(claim)?.some(isLater) ?? false;
+    return this.snapshots.get(pvc)?.some(isLater) ?? false;
   }
 
   /** The host of the controller keeps the last ones. An upload can fail. */
