@@ -83,7 +83,7 @@ test("the workflows and the types are those of that Node", () => {
 
 test.each([
   ["templates/site/.pulumi.version", "@pulumi/pulumi", "VERSION\n"],
-  ["dev/lab/install/engine.ts", "@pulumi/pulumi", '"VERSION"'],
+  ["dev/lab/versions.ts", "@pulumi/pulumi", '"VERSION"'],
   ["dev/lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
   ["dev/lab/install/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
   ["dev/lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],

@@ -17,9 +17,10 @@ import { hashOf, makeOnce } from "../../support/cache";
 import { isOnPath, run } from "../../support/command";
 import { goBuild } from "./goModule";
 import { cacheDirectory, labSource } from "../paths";
+import { LAB_VERSIONS } from "../versions";
 import { say, step } from "../../support/progress";
 
-const VERSION = "3.259.0";
+const VERSION = LAB_VERSIONS.pulumi;
 const LANGUAGE_HOST_VERSION = "3.68.0";
 const INSTALLER = "https://get.pulumi.com/";
 const INSTALLER_TIMEOUT_MS = 15_000;

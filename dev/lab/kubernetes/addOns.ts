@@ -2,6 +2,7 @@
  * Programs that run in pods of the lab's cluster for real: Flux's controllers and Gitea. Only their
  * users wait for them.
  */
+import { LAB_VERSIONS } from "../versions";
 import type { Source } from "./programs";
 
 /** The version that is downloaded or built. PATH and conda-forge may have an older one. */
@@ -16,7 +17,7 @@ const CONTROLLERS = ["source-controller", "kustomize-controller", "helm-controll
  */
 export const FLUX: Source = {
   name: "flux",
-  version: "2.9.0",
+  version: LAB_VERSIONS.flux,
   programs: [...CONTROLLERS, "sops"],
   versionOf: (program) => [program, "--help"],
   packages: [

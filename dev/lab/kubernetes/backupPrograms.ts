@@ -3,11 +3,12 @@ import { copyFileSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { makeOnce } from "../../support/cache";
 import { kubernetesDirectory, makeSource, sourceDirectory } from "./ensure";
+import { LAB_VERSIONS } from "../versions";
 import type { Source } from "./programs";
 
 const RESTIC: Source = {
   name: "restic",
-  version: "0.20.0",
+  version: LAB_VERSIONS.restic,
   programs: ["restic"],
   versionOf: (program) => [program, "version"],
   accepted: /^restic 0\.20\./,

@@ -1,6 +1,7 @@
 /** The programs of a cluster in the lab: which ones, in which version, and where from. */
 import { join } from "node:path";
 import { labSource } from "../paths";
+import { LAB_VERSIONS } from "../versions";
 
 /** Programs that come together, from one release or one Go module. */
 export interface Source {
@@ -45,7 +46,7 @@ export type Release =
 const KUBERNETES = "1.36.3";
 const ETCD = "3.6.14";
 const KWOK = "0.8.0";
-const HELM = "4.2.4";
+const HELM = LAB_VERSIONS.helm;
 
 const kubernetesUrl = (program: string): string =>
   `https://dl.k8s.io/v${KUBERNETES}/bin/linux/amd64/${program}`;

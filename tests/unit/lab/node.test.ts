@@ -15,6 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../../dev/lab/paths";
+import { LAB_VERSIONS } from "../../../dev/lab/versions";
 
 const prepare = join(checkout, "dev", "support", "prepare.sh");
 const text = readFileSync(prepare, "utf8");
@@ -126,4 +127,8 @@ test("package.json and the types have the same version", () => {
   expect(VERSION.split(".")[0]).toBe(MAJOR);
   expect(engines.node).toBe(`>=${MAJOR}`);
   expect(devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${MAJOR}\\.`));
+});
+
+test("it installs the lab's version", () => {
+  expect(VERSION).toBe(LAB_VERSIONS.node);
 });
