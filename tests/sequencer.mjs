@@ -7,6 +7,7 @@ import { entryOf, passedEntries } from "./soak/record.mjs";
  */
 const LONGEST = [
   "pods/drill",
+  "clusters/quorum",
   "guides/firstCluster",
   "hosts/firstSwitch",
   "pulumi/releases",

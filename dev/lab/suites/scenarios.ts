@@ -7,6 +7,8 @@ export const SCENARIOS_IN_CI = [
   "pods/drill",
   // The README, from `init` to a cluster.
   "guides/firstCluster",
+  // Three real members of etcd join, and keep their quorum through an upgrade.
+  "clusters/quorum",
   // A plain NixOS becomes a hypervisor.
   "hosts/firstSwitch",
   // The last release, and `restore`.

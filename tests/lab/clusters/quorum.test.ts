@@ -1,8 +1,8 @@
 /**
- * Three controllers with real etcd, and two workers: they join, change in turn, and leave. Each
+ * Three controllers with real etcd join, change in turn, and leave. The soak adds two workers. Each
  * test begins where the previous one has ended. members.test.ts has the variants.
  */
-import { soakTest } from "../../selection";
+import { SELECTION, SOAK, soakTest } from "../../selection";
 import { AGE_KEY } from "../../unit/site/cluster/cases";
 import { PROVIDER_USER, audited } from "../audit";
 import {
@@ -21,11 +21,11 @@ import {
   versions,
 } from "../cluster";
 import { Gate, killAt } from "../kill";
-import { bootId, expectNoChanges, failingPreview, failingUp, on, up } from "../lab";
+import { bootId, expectNoChangesInSoak, failingPreview, failingUp, on, up } from "../lab";
 import { SiteCopy } from "../site";
 
 const CONTROLLERS = ["c1", "c2", "c3"];
-const WORKERS = ["w1", "w2"];
+const WORKERS = SOAK ? ["w1", "w2"] : [];
 const MEMBERS = [...CONTROLLERS, ...WORKERS];
 
 const site = new SiteCopy(false, {
@@ -46,12 +46,12 @@ async function expectWhole(): Promise<void> {
 
 useCluster(site);
 
-test("all members join from nothing by one up, and no token is left", async () => {
+test(`all members join from nothing by one up, and no token is left (${SELECTION})`, async () => {
   await up();
   ca = await caFingerprint("c1");
   await expectWhole();
   await expectNoTokens("c1");
-  for (const member of ["c2", "w1"]) {
+  for (const member of ["c2", ...WORKERS]) {
     expect(await on(member, "base64 -d /etc/k0s/k0stoken | gzip -dc")).toContain("000000.0000");
   }
 });
@@ -89,23 +89,28 @@ soakTest("a VM that does not come up is rolled back, and no other member changes
   await expectWhole();
 });
 
-/** The VMs of c2 and w2 restart for it. The other members are switched live. */
-const UPGRADED = { "cluster.k0sVersion": "1.37", ...each(["c2", "w2"], "memory", "272MiB") };
+/** Their VMs restart for the upgrade. The other members are switched live. */
+const RESIZED = SOAK ? ["c2", "w2"] : ["c2"];
+const UPGRADED = { "cluster.k0sVersion": "1.37", ...each(RESIZED, "memory", "272MiB") };
 
-test("an upgrade changes one member at a time, also after the provider is killed", async () => {
-  const from = new Date();
-  const before = await boots(MEMBERS);
-  await site.set(UPGRADED);
-  const gate = new Gate("c3");
+async function killUpAtSwitch(member: string): Promise<void> {
+  const gate = new Gate(member);
   await gate.install();
   await killAt(gate, "switching from");
   await gate.remove();
+}
+
+test(`an upgrade changes one member at a time (${SELECTION})`, async () => {
+  const from = new Date();
+  const before = await boots(MEMBERS);
+  await site.set(UPGRADED);
+  if (SOAK) await killUpAtSwitch("c3");
   await up();
 
   await expectWhole();
   expect(await versions(MEMBERS)).toEqual(MEMBERS.map(() => 37));
   const after = await boots(MEMBERS);
-  expect(MEMBERS.filter((_, index) => after[index] !== before[index])).toEqual(["c2", "w2"]);
+  expect(MEMBERS.filter((_, index) => after[index] !== before[index])).toEqual(RESIZED);
   const spans = await downtimes(MEMBERS);
   const first = spans.slice(0, CONTROLLERS.length).map(({ name }) => name);
   expect(first.sort()).toEqual(CONTROLLERS);
@@ -113,10 +118,10 @@ test("an upgrade changes one member at a time, also after the provider is killed
   const calls = await audited(CONTROLLERS, from, new Date());
   for (const worker of WORKERS) expect(calls).toContain(`${PROVIDER_USER} cordon nodes ${worker}`);
   expect(await keptBackups()).toHaveLength(1);
-  await expectNoChanges();
+  await expectNoChangesInSoak();
 });
 
-test("a controller and a worker leave, and the controller takes its vote along", async () => {
+soakTest("a controller and a worker leave, and the controller takes its vote along", async () => {
   await site.set({ ...UPGRADED, "vms.c3": undefined, "vms.w1": undefined });
   await up();
   await expectMembers("c1", { controllers: ["c1", "c2"], workers: ["w2"], ca });
