@@ -5,13 +5,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"net"
+	"net/netip"
 	"os/exec"
 	"strings"
 	"sync/atomic"
 	"time"
 )
 
-// In place of Cilium's agent, for real pods: a route to the pods of each other node, and rules of
+// In place of Cilium's agent, for real pods: a tunnel to the pods of each other node, and rules of
 // nftables for the cluster IPs and the node ports of Services. Only IPv4, and no policies.
 
 const (
@@ -57,8 +59,7 @@ func startPodNetwork(ctx context.Context, client *kubeClient) func() *podNetwork
 				client.get(ctx, allSlicesPath, &n.slices), client.get(ctx, nodesPath, &n.nodes))
 			if err == nil {
 				newest.Store(n)
-				err = errors.Join(feed(n.routes(), "ip", "-force", "-batch", "-"),
-					feed(n.rules(), "nft", "-f", "-"))
+				err = errors.Join(feed(n.tunnel(), "sh", "-e"), feed(n.rules(), "nft", "-f", "-"))
 			}
 			if err != nil {
 				logError("pod-network", "%v", err)
@@ -89,19 +90,44 @@ func feed(input, program string, args ...string) error {
 	return nil
 }
 
-func (n *podNetwork) routes() string {
-	var text strings.Builder
+// Each node has the first address of its pod network at its end of the tunnel, and a MAC that
+// follows from that. The arguments are the address, the MAC, the network and the node's address.
+const (
+	ownEnd = `[ -e /sys/class/net/pods0 ] ||
+  ip link add pods0 address %[2]s type vxlan id 1 dstport 8472 nolearning
+ip address replace %[1]s/32 dev pods0
+ip link set pods0 up
+`
+	otherEnd = `bridge fdb replace %[2]s dev pods0 dst %[4]s
+ip neighbour replace %[1]s lladdr %[2]s dev pods0
+ip route replace %[3]s via %[1]s dev pods0 onlink
+`
+)
+
+// tunnel returns a shell script. As with Cilium, no packet on the LAN has the address of a pod.
+func (n *podNetwork) tunnel() string {
+	var own, others string
 	for _, node := range n.nodes.Items {
-		if node.Metadata.Name == hostName() || node.Spec.PodCIDR == "" {
+		pods, err := netip.ParsePrefix(node.Spec.PodCIDR)
+		if err != nil || !pods.Addr().Is4() {
 			continue
 		}
+		mac := net.HardwareAddr(append([]byte{2, 0}, pods.Addr().AsSlice()...))
 		for _, one := range node.Status.Addresses {
-			if one.Type == "InternalIP" && !strings.Contains(one.Address, ":") {
-				fmt.Fprintf(&text, "route replace %s via %s\n", node.Spec.PodCIDR, one.Address)
+			if one.Type != "InternalIP" || strings.Contains(one.Address, ":") {
+				continue
+			}
+			if node.Metadata.Name == hostName() {
+				own = fmt.Sprintf(ownEnd, pods.Addr(), mac)
+			} else {
+				others += fmt.Sprintf(otherEnd, pods.Addr(), mac, pods, one.Address)
 			}
 		}
 	}
-	return text.String()
+	if own == "" {
+		return ""
+	}
+	return own + others
 }
 
 // ruleset replaces the table in one step. With the node's address as their source, requests get
