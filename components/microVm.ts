@@ -236,6 +236,7 @@ export class MicroVm extends pulumi.ComponentResource {
           "restart",
           "memoryTargetMiB",
           "bridge",
+          "closedNetworks",
         ]),
       },
     );

@@ -5,6 +5,7 @@ import type { HypervisorModel, VmModel } from "../src/site/model";
 import { HypervisorHost } from "./hypervisorHost";
 import { siteLifetime } from "./lifetime";
 import { MicroVm } from "./microVm";
+import { closedPodNetworks } from "./podFirewall";
 import * as pulumi from "./sdk/pulumi";
 import { awaitRegistrations } from "./sdk/registration";
 import type { SiteArgs } from "./siteInputs";
@@ -19,7 +20,7 @@ export interface RegisteredHosts {
  * members of the cluster have been updated.
  */
 export function registerHosts(
-  { model, built, guestKeys = {} }: SiteArgs,
+  { model, built, gitOps, guestKeys = {} }: SiteArgs,
   joined: Promise<pulumi.Resource[]>,
   options: pulumi.ComponentResourceOptions,
 ): RegisteredHosts {
@@ -59,6 +60,8 @@ export function registerHosts(
     );
     hosts.set(hypervisor.name, host);
   }
+  const releases = gitOps?.seeds.flatMap((seed) => seed.releases.map(({ release }) => release));
+  const closedNetworks = closedPodNetworks(model, releases ?? []);
   for (const hypervisor of model.hypervisors) {
     const host = hosts.get(hypervisor.name);
     if (host === undefined) continue;
@@ -66,7 +69,7 @@ export function registerHosts(
       const formerHost = hosts.get(vm.movedFrom ?? "");
       const machine = requireSystem(built.machines, vm.name);
       const ofSite = { cluster, operatorKeys: model.operatorKeys, mirrors: model.cluster?.mirrors };
-      const args = { vm, hypervisor, host, machine, ...ofSite };
+      const args = { vm, hypervisor, host, machine, closedNetworks, ...ofSite };
       const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
       machines.set(vm.name, new MicroVm(vm.name, { ...args, formerHost, guestKey }, options));
     }

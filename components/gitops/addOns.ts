@@ -136,6 +136,11 @@ export class Cilium extends AddOnComponent {
   }
 }
 
+export const effectiveCiliumValues = (
+  release: SeedRelease,
+  cluster: CiliumArgs["cluster"],
+): ChartValues => effectiveValues(release, ciliumValues(cluster));
+
 /** What k0s without kube-proxy and NixOS require. */
 function ciliumValues(cluster: CiliumArgs["cluster"]): ChartValues {
   const { endpoint, nodeLocalLoadBalancing, dualStack, loadBalancer } = cluster;

@@ -370,6 +370,14 @@ in
             + "github:nix-community/k0s-nix of 2026-08-22 or newer.";
         }
         {
+          # Otherwise, the host would close the pods that this setting has kept open.
+          assertion = !(services ? pod-firewall);
+          message =
+            "${node}: the unit pod-firewall is now a rule on the host; remove "
+            + "systemd.services.pod-firewall from your modules. If it was disabled, set "
+            + "cluster.podFirewall: false in the site file.";
+        }
+        {
           assertion = lostPaths == [ ];
           message =
             "${node}: ${concatStringsSep ", " lostPaths} would be lost at each reboot, because the "
@@ -580,8 +588,6 @@ in
     })
 
     (mkIf isWorker shutdown.settings)
-
-    (mkIf isWorker (import ../lib/podFirewall.nix { inherit pkgs; }))
 
     (mkIf isWorker {
       # systemd sets rp_filter of each new interface: cilium/cilium#10645.

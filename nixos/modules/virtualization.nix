@@ -23,6 +23,7 @@ let
   records = "/var/lib/pulumi-microvm/autostart";
   # The provider's own scripts; docs/hosts.md describes them.
   scriptOf = import ../lib/scripts.nix { inherit lib; };
+  firewallAtStart = scriptOf "firewall-at-start";
   memoryAtStart = scriptOf "memory-at-start";
   awaitStop = scriptOf "await-stop";
   bootTrial = scriptOf "boot-trial";
@@ -171,9 +172,12 @@ in
         # The provider holds a VM while it works on its images offline.
         unitConfig.ConditionDirectoryNotEmpty = "!/var/lib/pulumi-microvm/held/%i";
         serviceConfig = {
-          # A failure to set the memory target must not stop the VM (`-`). Only root may write the
-          # record of it (`+`).
-          ExecStartPost = [ "-+/bin/sh ${memoryAtStart} %i" ];
+          # Both need root (`+`). A worker does not run without its pod firewall, but a failure to
+          # set the memory target must not stop a VM (`-`).
+          ExecStartPost = [
+            "+/bin/sh ${firewallAtStart} %i"
+            "-+/bin/sh ${memoryAtStart} %i"
+          ];
           # Runs after microvm-shutdown, which for QEMU may return before the guest has shut down.
           ExecStop = mkAfter [ "/bin/sh ${awaitStop}" ];
           # microvm.nix sets 150 s, and then kills the VMM. A guest can need longer: its own systemd

@@ -16,7 +16,6 @@ rec {
     iproute2 = "iproute2";
     netcat = "netcat";
     nftables = "nftables";
-    perl = "perl";
     gzip = "gzip";
     age = "age";
     restic = "restic";

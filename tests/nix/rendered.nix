@@ -162,7 +162,6 @@ let
         "systemd/system/${name}.target" = section "Unit" (unitConfig // { Wants = wants; });
       }
     )
-    // lib.optionalAttrs (systemd.services ? pod-firewall) (scriptUnit "pod-firewall.service")
     // {
       "modprobe.d/nixos.conf" = boot.extraModprobeConfig;
       "modules-load.d/nixos.conf" = text boot.kernelModules;

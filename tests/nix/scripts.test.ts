@@ -18,6 +18,7 @@ test.each([
   "await-stop",
   "backup-timer",
   "boot-trial",
+  "firewall-at-start",
   "host-paths-boot",
   "k0s-backup-timer",
   "k0s-disk-watch",

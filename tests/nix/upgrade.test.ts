@@ -188,6 +188,21 @@ test("each stack gets only its own steps", async () => {
   expect(printed).not.toContain("home.plain.site");
 });
 
+test("the steps name the former switch of the pod firewall, and pods that would open", async () => {
+  const site = read("templates/site/stacks/prod.yaml");
+  const ownNetwork = site.replace(/^gitops:[^]*?\n(?=\w|$(?![^]))/m, "");
+  put(project, {
+    "modules/worker.nix": "{ systemd.services.pod-firewall.enable = false; }\n",
+    "stacks/plain.yaml": site,
+    "stacks/own.yaml": ownNetwork,
+    "stacks/stated.yaml": ownNetwork.replace(/^cluster:\n/m, "$&  podFirewall: true\n"),
+  });
+  commit(project);
+  await upgrade(publish("0.19.0").root);
+  expect(printed).toContain("Remove the unit pod-firewall from modules/worker.nix");
+  expect(printed.match(/\w+(?= does not install Cilium)/g)).toEqual(["own"]);
+});
+
 test("with a tag, the release itself does the work, and its exit code counts", async () => {
   publish("0.19.0");
   expect(await upgradeCommand(terminal, { directory: project, release: "0.19.0" })).toBe(5);

@@ -110,8 +110,6 @@ test("a device in the LAN that routes through a worker reaches Services, but no 
   const clusterIp = await kube("get service web -o jsonpath='{.spec.clusterIP}'");
   const nodePort = await kube("get service web -o jsonpath='{.spec.ports[0].nodePort}'");
   const directAnswers = () => Promise.all([...pods, clusterIp].map((one) => answerInLan(one)));
-  const firewalls = (verb: string): Promise<string[]> =>
-    Promise.all(WORKERS.map((node) => on(node, `systemctl ${verb} pod-firewall`)));
   /** The pod on the node that takes the call and the other one answer by different paths. */
   const expectBothPods = async (address: string, port?: string): Promise<void> => {
     const answers = new Set<string | undefined>();
@@ -125,14 +123,13 @@ test("a device in the LAN that routes through a worker reaches Services, but no 
   await withRoutes([NETWORKS.pods, NETWORKS.services], WORKER_ADDRESS(1), async () => {
     expect(await directAnswers()).toEqual([undefined, undefined, undefined]);
 
-    await firewalls("stop");
+    await site.set({ "cluster.podFirewall": false });
+    await ok(up());
     // Cilium itself refuses the cluster IP.
     expect(await directAnswers()).toEqual([...names, undefined]);
-    // As in a live switch, Cilium's program is on the card first.
-    await firewalls("start");
-    await until("the refusal", 300, async () =>
-      (await directAnswers()).every((answer) => answer === undefined) ? true : undefined,
-    );
+    await site.set();
+    await ok(up());
+    expect(await directAnswers()).toEqual([undefined, undefined, undefined]);
 
     await expectBothPods(SERVICE_ADDRESS);
     await expectBothPods(WORKER_ADDRESS(1), nodePort);

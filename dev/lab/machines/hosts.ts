@@ -27,6 +27,7 @@ const INOTIFY_INSTANCES = 4096;
 const UNIT_SCRIPTS = {
   autostart: assembleScript("autostart"),
   "boot-trial": assembleScript("boot-trial"),
+  "firewall-at-start": assembleScript("firewall-at-start"),
   "memory-at-start": assembleScript("memory-at-start"),
   "await-stop": assembleScript("await-stop"),
 };

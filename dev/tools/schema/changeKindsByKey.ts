@@ -134,6 +134,7 @@ const CLUSTER: Rows = {
   "drain.localStorage": "nextRun",
   "drain.unmanagedPods": "nextRun",
   "mirrors.*": "mirrors",
+  podFirewall: "podFirewall",
   retainVolumes: "retention",
   backup: "backup",
   "backup.recipients": "backup",

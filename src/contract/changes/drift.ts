@@ -28,6 +28,8 @@ export const VM_DRIFT_FACTS = {
     what: "The tap of the running VM is down, missing, not a port of the bridge, or has no route.",
     mended: "live",
   },
+  closedNetworks: { what: "The pod firewall has other networks.", mended: "live" },
+  openTaps: { what: "A tap lacks the rule of the pod firewall.", mended: "live" },
   autostart: { what: "The start of the VM at boot was enabled or disabled.", mended: "restored" },
   guestHostKey: {
     what:

@@ -76,6 +76,11 @@ export const VM_CHANGE_KINDS = {
   },
 
   // Kinds of other changes to a VM and its volumes.
+  podFirewall: {
+    what: "the pod firewall of a worker",
+    vms: effectIfRunning("live", "recorded"),
+    host: "The taps of the worker get the rule, or lose it.",
+  },
   vm: {
     what: "the VM is added or removed",
     vms: effectIfRunning("stop", "start"),

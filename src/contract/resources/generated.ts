@@ -245,6 +245,8 @@ export interface InputDescriptions extends Record<string, unknown> {
     mac?: unknown;
     /** Its card, if that has IPv6 or is in a named network. Default: neither. */
     card?: unknown;
+    /** The host drops packets to these networks at the VM's taps. Default: none. */
+    closedNetworks?: unknown;
     /** Its vsock CID, for its record. Default: none. */
     vsockCid?: unknown;
     /** Whether no other device may have its address or MAC. Default: require. */
@@ -724,6 +726,8 @@ export interface OutputDescriptions extends Record<string, unknown> {
     address?: unknown;
     /** The host name of that system. Empty if unknown or stopped. */
     hostName?: unknown;
+    /** The recorded closed networks. */
+    closedNetworks?: unknown;
     /** microvm@NAME.service is active. */
     running?: unknown;
     /** The recorded restart text. */
@@ -743,6 +747,8 @@ export interface OutputDescriptions extends Record<string, unknown> {
      * named network: `in NAME`, `cut off from NAME` or missing. Empty if the host did not say.
      */
     taps?: unknown;
+    /** The taps on which the rule for those networks is missing, or cannot be read. */
+    openTaps?: unknown;
     /** The VM runs another system or other hardware than the installed one. */
     stale?: unknown;
     /** The VM starts when the host boots. */
@@ -947,11 +953,11 @@ export const PROPERTY_NAMES: Readonly<Record<string, readonly string[]>> = {
   ],
   MicroVm: [
     "host", "renamedFrom", "machineId", "movedFrom", "name", "runner", "toplevel", "address",
-    "hostName", "bridge", "mac", "card", "vsockCid", "addressCheck", "shareSources", "operatorKeys",
-    "guestKey", "pciDevices", "vhost", "running", "restart", "memoryTargetMiB", "hardware",
-    "hardwareParts", "mirrors", "closureInfo", "liveSwitch", "switchTimeoutSeconds", "updatePolicy",
-    "member", "booted", "system", "bootedHardware", "taps", "stale", "autostart", "guestHostKey",
-    "ownership", "status", "memoryPending",
+    "hostName", "bridge", "mac", "card", "closedNetworks", "vsockCid", "addressCheck",
+    "shareSources", "operatorKeys", "guestKey", "pciDevices", "vhost", "running", "restart",
+    "memoryTargetMiB", "hardware", "hardwareParts", "mirrors", "closureInfo", "liveSwitch",
+    "switchTimeoutSeconds", "updatePolicy", "member", "booted", "system", "bootedHardware", "taps",
+    "openTaps", "stale", "autostart", "guestHostKey", "ownership", "status", "memoryPending",
   ],
   K0sCluster: [
     "name", "endpoint", "virtualIp", "serviceAddresses", "retainVolumes", "needsBackups",

@@ -37,6 +37,11 @@ export const outputs = z.object({
         "In a named network: `in NAME`, `cut off from NAME` or missing. Empty if the host did " +
         "not say.",
     ),
+  closedNetworks: z.array(z.string()).default([]).describe("The recorded closed networks."),
+  openTaps: z
+    .array(z.string())
+    .default([])
+    .describe("The taps on which the rule for those networks is missing, or cannot be read."),
   stale: z
     .boolean()
     .describe("The VM runs another system or other hardware than the installed one."),

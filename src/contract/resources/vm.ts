@@ -1,6 +1,7 @@
 /** A VM as inputs: of `MicroVm`, of `K0sNode` for a member, and of `Hypervisor` for its checks. */
 import { z } from "zod";
-import { absolutePathField, nicNameField, ipOrEmpty, nameField, storePathField } from "./fields";
+import { absolutePathField, cidrField, ipOrEmpty, nameField } from "./fields";
+import { nicNameField, storePathField } from "./fields";
 import { vmNicSchema } from "./network";
 import { pinnedHostFields } from "./placement";
 import { GuestHostKey, KEY_FORMAT } from "../guestKey";
@@ -37,6 +38,10 @@ export const vmInputsSchema = z.object({
     "MAC address of its network card, for its record. Default: empty, not known.",
   ),
   card: optionalCard,
+  closedNetworks: z
+    .array(cidrField)
+    .optional()
+    .describe("The host drops packets to these networks at the VM's taps. Default: none."),
   vsockCid: z.int().min(3).optional().describe("Its vsock CID, for its record. Default: none."),
   addressCheck: z
     .enum(HOST_CHECK_MODES)
@@ -160,6 +165,7 @@ export const VM_INPUTS_WITHOUT_DIFF = [
   "bridge",
   "mac",
   "card",
+  "closedNetworks",
   "vsockCid",
   "addressCheck",
   "shareSources",

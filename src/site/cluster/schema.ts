@@ -291,6 +291,11 @@ export const CLUSTER_KEYS = {
     "For a registry such as docker.io, the URL of a mirror, or a list. The workers ask them in " +
       "this order, and then the registry. Default: none.",
   ).map(normalizeMirrors),
+  podFirewall: key(
+    z.boolean(),
+    "The hosts drop packets to the pod network before they reach a worker. Default: true if the " +
+      "site installs Cilium, and that uses a tunnel and masquerades.",
+  ),
   retainVolumes: key(
     z.boolean(),
     "The volume of a deleted PVC stays until you purge it. false: its StorageClass decides, " +

@@ -822,6 +822,11 @@ export interface ClusterDefinition {
   mirrors?: Record<string, ReadonlyArray<string> | undefined>
     | undefined;
   /**
+   * The hosts drop packets to the pod network before they reach a worker. Default:
+   * true if the site installs Cilium, and that uses a tunnel and masquerades.
+   */
+  podFirewall?: boolean | undefined;
+  /**
    * The volume of a deleted PVC stays until you purge it. false: its StorageClass
    * decides, and usually erases it. Default: true, but false for temporary clusters.
    */

@@ -331,6 +331,13 @@ describe("k0s-node", () => {
     expect(failing("controller", "/var/lib/k0s")).toEqual([]);
   });
 
+  test("a worker rejects the former switch of the pod firewall, and names the site's key", () => {
+    const former = "{ systemd.services.pod-firewall.enable = false; }";
+    expect(evaluate(`t.failing (t.k0sNode ${node("worker", former)})`)).toEqual([
+      expect.stringContaining("set cluster.podFirewall: false"),
+    ]);
+  });
+
   test("a worker rejects a firewall that deletes Cilium's rules", () => {
     const failing = (role: string, nftables: string): unknown =>
       evaluate(`t.failing (t.k0sNode ${node(role, `{ networking.nftables = { ${nftables} }; }`)})`);

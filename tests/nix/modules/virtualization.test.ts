@@ -101,8 +101,10 @@ describe("virtualization", () => {
 
   test("microvm@ runs the provider's scripts after each start and each stop", () => {
     const service = '(t.virtualization [ ]).systemd.services."microvm@".serviceConfig';
-    const atStart = storePathOf("memory-at-start");
-    expect(evaluate(`${service}.ExecStartPost`)).toEqual([`-+/bin/sh ${atStart} %i`]);
+    expect(evaluate(`${service}.ExecStartPost`)).toEqual([
+      `+/bin/sh ${storePathOf("firewall-at-start")} %i`,
+      `-+/bin/sh ${storePathOf("memory-at-start")} %i`,
+    ]);
     expect(evaluate(`${service}.ExecStop`)).toEqual([`/bin/sh ${storePathOf("await-stop")}`]);
     expect(evaluate(`${service}.TimeoutStopSec`)).toBe(300);
   });

@@ -206,6 +206,8 @@ describe("drift", () => {
       status: "starting",
       memoryTargetMiB: 1,
       memoryPending: true,
+      closedNetworks: ["10.244.0.0/16"],
+      openTaps: ["vm-kw1"],
       ...more,
     });
     return microVmResource.drift(

@@ -33,6 +33,7 @@ const UNITS: Readonly<Record<string, string>> = {
     Type=simple
     ${DAEMON}
     ${starts("microvm-run")}
+    ExecStartPost=+/bin/sh firewall-at-start %i
     ExecStartPost=-+/bin/sh memory-at-start %i
     ExecStop=${VM}/booted/bin/microvm-shutdown
     ExecStop=/bin/sh await-stop

@@ -23,7 +23,7 @@ const PROGRAMS: Readonly<Record<string, string>> = {
   gnused: "sed",
   gnutar: "tar",
   gzip: "gunzip gzip zcat",
-  iproute2: "bridge ip ss",
+  iproute2: "bridge ip ss tc",
   nftables: "nft",
   iptables: "iptables-save",
   iputils: "ping",

@@ -120,9 +120,6 @@ if [ -n "${workerRoot:-}" ]; then
   printf '%s\n' "$workerRoot" >"$out/worker-root"
   install -m 0755 "$scripts/init.sh" "$out/stage-2"
   rm "$out"/etc/systemd/system/systemd-{logind,udevd}.service
-  mkdir -p "$out"/etc/lab-programs/{iproute2,perl}
-  ln -s /usr/sbin/ip "$out/etc/lab-programs/iproute2/"
-  ln -s /usr/bin/perl "$out/etc/lab-programs/perl/"
   ln -s "$ctrlAltDelUnit" "$out/etc/systemd/system/ctrl-alt-del.target"
 fi
 

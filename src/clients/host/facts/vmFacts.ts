@@ -26,6 +26,10 @@ export interface VmFact {
   guestHostName?: string;
   /** From the runner that the VM was started with. Absent if the host did not say. */
   taps?: TapDeviceFact[];
+  /** The networks that its taps must drop, as recorded. Absent without a record. */
+  closedNetworks?: string[];
+  /** The taps on which the host has found the rule for those networks. */
+  closedTaps?: string[];
   /** The running VMM. Absent if it has no control socket. */
   vmm?: "qemu" | "cloud-hypervisor";
   /** The running VMM has a balloon. */
@@ -83,6 +87,8 @@ export const VM_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
   ["guest-system", [NAME_PATTERN, NUMBER_PATTERN, SYSTEM]],
   ["guest", [NAME_PATTERN, SYSTEM, /^[0-9.-]+$/, /^[a-z0-9-]+$/]],
   ["tap", [NAME_PATTERN, NAME_PATTERN, /^(up|down|missing)$/]],
+  ["closed-networks", [NAME_PATTERN, ANY_TEXT]],
+  ["closed-tap", [NAME_PATTERN, NAME_PATTERN]],
   ["vmm", [NAME_PATTERN, /^(qemu|cloud-hypervisor)$/]],
   ["balloon", [NAME_PATTERN]],
   ["booted-toplevel", [NAME_PATTERN]],
@@ -150,6 +156,7 @@ export function parseVmFacts(of: ProbeRows): Map<string, VmFact> {
   addRunning(vms, of);
   addMemory(vms, of);
   addVmms(vms, of);
+  addPodFirewall(vms, of);
   return vms;
 }
 
@@ -223,6 +230,15 @@ function addVmms(vms: Map<string, VmFact>, of: ProbeRows): void {
   for (const [name = ""] of of("balloon")) {
     const vm = vms.get(name);
     if (vm !== undefined) vm.hasBalloon = true;
+  }
+}
+
+function addPodFirewall(vms: Map<string, VmFact>, of: ProbeRows): void {
+  for (const [name = "", networks = ""] of of("closed-networks")) {
+    const vm = vms.get(name);
+    if (vm === undefined) continue;
+    vm.closedNetworks = networks.split(" ");
+    vm.closedTaps = of("closed-tap").flatMap(([owner, tap = ""]) => (owner === name ? [tap] : []));
   }
 }
 

@@ -15,6 +15,7 @@ import { BACKUP_SECRETS, SITE_PASSPHRASE_SECRET } from "../../../backups/contrac
 import { ownProjectCommand, pulumiCommand } from "../../../contract/commands";
 import { parseJson } from "../../../contract/json";
 import { DOCS } from "../../../contract/manual";
+import { isWorker } from "../../../contract/names";
 import { list, shortList } from "../../../contract/plural";
 import { tryLoadSites } from "../../../site/stack";
 import { siteTraits } from "../../../site/traits";
@@ -40,6 +41,8 @@ interface UpgradedStack extends StackSettings {
   name: string;
   hasCluster: boolean;
   hasBucket: boolean;
+  /** It has a cluster, but neither installs Cilium nor states `cluster.podFirewall`. */
+  leavesPodsOpen: boolean;
 }
 
 /** In their order. Empty if the last commit already has this release. */
@@ -58,6 +61,8 @@ export async function findUpgradeSteps(project: string, left: UpgradeLeftovers):
     ...unfinished,
     ...(age < 0 ? [`Follow "To upgrade" of each version that you skip: ${CHANGELOG}`] : []),
     ...acceptSiteVersion(project, stacks),
+    ...(stacks.some(({ hasCluster }) => hasCluster) ? await replacePodFirewall(project) : []),
+    ...stacks.filter(({ leavesPodsOpen }) => leavesPodsOpen).map(keepPodsClosed),
     ...(withBucket.length > 0 ? await trackFiles(project) : []),
     ...withBucket.flatMap(setPassphrase),
     ...hosts,
@@ -93,6 +98,11 @@ function readStacks(directory: string): UpgradedStack[] {
       name,
       hasCluster: site === undefined || site.cluster !== undefined,
       hasBucket: hasPassword && (site === undefined || site.cluster?.backup?.bucket !== undefined),
+      leavesPodsOpen:
+        site?.cluster !== undefined &&
+        site.cluster.podFirewall === undefined &&
+        site.vms.some(({ role }) => isWorker(role)) &&
+        site.gitOps?.seeds.some((seed) => seed.name === "cilium") !== true,
     };
   });
 }
@@ -118,6 +128,19 @@ function acceptSiteVersion(project: string, stacks: readonly UpgradedStack[]): s
       `${DOCS}/hosts.md#the-flake-output`,
   ];
 }
+
+async function replacePodFirewall(project: string): Promise<string[]> {
+  const found = await tryGit(project, "grep", "-l", "pod-firewall", "--", "*.nix", ":!vendor");
+  if (found === undefined) return [];
+  return [
+    `Remove the unit pod-firewall from ${printable(shortList(MAX_FILES, found.split("\n")))}. ` +
+      "If it is disabled there, set cluster.podFirewall: false in the site file.",
+  ];
+}
+
+const keepPodsClosed = ({ name }: UpgradedStack): string =>
+  `The stack ${name} does not install Cilium. To keep its pods closed to the LAN, set ` +
+  `cluster.podFirewall: true:\n${DOCS}/security.md#pods-and-the-lan`;
 
 async function trackFiles(project: string): Promise<string[]> {
   const found = (await tryGit(project, "ls-files", "--others", "--exclude-standard")) ?? "";

@@ -13,6 +13,8 @@ import type { ClusterMemberStatus, ObservedStack, OtherStatus, VmStatus } from "
 import { traceHostOutage } from "./outage";
 
 export const DRIFT_REMEDY = `To see the repair: ${ownCommand("up")}`;
+const OPEN_PODS =
+  "The rule of the pod firewall is missing or cannot be read. The LAN may reach the pods.";
 
 /** Names the drifted properties as the site file does. `resource` begins with the type. */
 export const driftedSiteKeys = (resource: string, paths: readonly string[]): string =>
@@ -99,7 +101,8 @@ function judgeVm({ heldBackVms }: ObservedStack, vm: VmStatus): StackFinding | u
   if (condition === "drifted") {
     const isDown = running === false && drifted.includes("running");
     const what = isDown ? "does not run." : `has drifted: ${driftedSiteKeys("MicroVm", drifted)}`;
-    return asFault("drift", name, `${name} ${what}`, DRIFT_REMEDY);
+    const open = drifted.includes("openTaps") ? [OPEN_PODS] : [];
+    return asFault("drift", name, `${name} ${what}`, ...open, DRIFT_REMEDY);
   }
   if (!vm.stale) return undefined;
   const what = `${name} is stale: it does not run the installed system or hardware.`;

@@ -14,6 +14,7 @@ import { precheckVm, refuseVmChange, requireImportableVm } from "./refusals";
 import { activate } from "../vm/activation";
 import { hasOtherGuestHostKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
+import { closesOtherNetworks } from "../vm/podFirewall";
 import { runVmStopScript } from "../vm/start";
 import { RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
 import type { VmSpec, State } from "../vm/state";
@@ -83,6 +84,8 @@ function predict(wanted: VmSpec, state: State | undefined): WireMap {
     memoryTargetMiB: wanted.memoryTargetMiB ?? 0,
     memoryPending: false,
     taps: tapsAfter(wanted, state),
+    closedNetworks: wanted.closedNetworks ?? [],
+    openTaps: [],
   };
 }
 
@@ -150,6 +153,8 @@ const IS_DRIFT: Readonly<Record<Compared, (state: State, wanted: VmSpec) => bool
   system: ({ running, system }, wanted) =>
     running && system !== "" && system !== wanted.toplevel && !waits(wanted),
   taps: (state, wanted) => requiredTapChange(state, wanted) !== undefined,
+  closedNetworks: (state, wanted) => closesOtherNetworks(wanted, state),
+  openTaps: ({ openTaps }) => openTaps.length > 0,
   autostart: ({ autostart }, wanted) => autostart !== wanted.running,
   // The key of a running guest cannot be created: the provider creates it before a start.
   guestHostKey: (state, wanted) =>
@@ -296,6 +301,7 @@ const onOneHost: ResourceDefinition<VmSpec, State> = {
       // After a live switch, the system differs from the booted one, but the hardware does not.
       hardware: vm.currentHardware,
       running: vm.active === "active",
+      closedNetworks: vm.closedNetworks,
     };
     const wanted = parseImportedInputs(inputs, found, id);
     const state = microVmState(facts, wanted, context);

@@ -1,9 +1,8 @@
 /**
  * A VM that has joined a k0s cluster. Its K0sNode changes its system and its hardware, restarts it
  * and stops it, in the turn of the cluster: docs/design.md#who-restarts-a-member. `MicroVm` starts
- * it again if it has stopped, and owns what concerns the host: autostart, tap, memory target, the
- * guest's key.
- * Pure.
+ * it again if it has stopped, and owns what concerns the host: autostart, tap, pod firewall, memory
+ * target, the guest's key. Pure.
  */
 import { keepsRunningVmm } from "../vm/decision";
 import { withInstalledSystem } from "../vm/memberVm";

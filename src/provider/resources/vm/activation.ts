@@ -91,6 +91,7 @@ async function installAndSettle(
       running: wanted.running ? "yes" : "no",
       restart: `"restart":${JSON.stringify(wanted.restart)}`,
       memory_target: String(wanted.memoryTargetMiB ?? ""),
+      closed: wanted.closedNetworks?.join(" ") ?? "",
       hardware: wanted.hardware,
       ...guestParameters(wanted, observed),
       ...guestKeyParameters(wanted),

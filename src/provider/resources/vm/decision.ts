@@ -21,6 +21,7 @@ import { printable } from "../../../base/printable";
 import { shortList } from "../../../contract/plural";
 import { MOVING_STATUS } from "../../../contract/resources/vm";
 import { formatHardwareValue } from "../../../contract/sizes";
+import { explainPodFirewall } from "./podFirewall";
 import { RENAMING_STATUS } from "./state";
 import type { VmSpec, State } from "./state";
 import { requiredTapChange } from "./tap";
@@ -257,6 +258,7 @@ function explainAside(wanted: VmSpec, state: State | undefined): string[] {
   const { bridge = wanted.card?.network ? "its network" : "its bridge" } = wanted;
   return [
     ...explainTarget(wanted, state),
+    ...explainPodFirewall(wanted, state),
     ...(mustReconnectTap(wanted, state)
       ? [`its tap is connected to ${bridge} again, without a restart`]
       : []),

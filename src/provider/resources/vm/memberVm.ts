@@ -24,7 +24,8 @@ export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart 
  * require a restart.
  */
 export function importedVmInputs(wanted: VmSpec, state: State): VmSpec {
-  return { ...withInstalledSystem(wanted, state), running: state.running, bridge: undefined };
+  const { running, closedNetworks } = state;
+  return { ...withInstalledSystem(wanted, state), running, closedNetworks, bridge: undefined };
 }
 
 /**
@@ -38,6 +39,7 @@ export function restartInputs(recorded: VmSpec, state: State): VmSpec {
     ...(isOther && { address: state.address, hostName: state.hostName }),
     running: true,
     memoryTargetMiB: state.memoryTargetMiB || undefined,
+    closedNetworks: state.closedNetworks,
     restartsNow: true,
   };
 }

@@ -7,6 +7,7 @@ import { checkOwnership } from "../../../base/ownership";
 import type { Owner } from "../../../base/ownership";
 import { recordKeyOnHost } from "../shared/renamed";
 import { memoryTargetState } from "./memory";
+import { podFirewallState } from "./podFirewall";
 import { vmTapStates } from "./tap";
 
 export type { State };
@@ -61,6 +62,7 @@ export function microVmState(
     address: running ? (vm.guestAddress ?? recorded?.address ?? "") : "",
     hostName: running ? (vm.guestHostName ?? recorded?.hostName ?? "") : "",
     taps: vmTapStates(facts, name),
+    ...podFirewallState(vm),
     stale: booted !== "" && !runsInstalled(vm, runner, toplevel),
     autostart: vm?.autostart ?? false,
     guestHostKey: vm?.hostKey ?? "",

@@ -1,4 +1,4 @@
-# needs: facts open-images agent-share
+# needs: facts open-images agent-share pod-rule
 # The facts about VMs in the probe. Uses look, UNSAFE and links of probe.sh. $MICROVMS may be a link
 # to another disk, which only `find -H` follows.
 
@@ -23,8 +23,12 @@ tap_fact() {
     '') ;;
     *" $2:up:"*) fact tap "$1" "$2" up ;;
     *" $2:down:"*) fact tap "$1" "$2" down ;;
-    *) fact tap "$1" "$2" missing ;;
+    *)
+      fact tap "$1" "$2" missing
+      return 0
+      ;;
   esac
+  if first_line "$STATE/closed/$1" && has_pod_rule "$2" "$first"; then fact closed-tap "$1" "$2"; fi
 }
 
 # The VMM of each VM that has a control socket, and whether it has a balloon, by three greps of the
@@ -61,6 +65,10 @@ probe_vm_records() {
     first_line "$mark" || continue
     if [ "$first" = held-back ]; then kind=$first; else kind=autostart; fi
     fact "$kind" "${mark##*/}"
+  done
+  for file in "$STATE"/closed/*; do
+    first_line "$file" || continue
+    [ -z "$first" ] || fact closed-networks "${file##*/}" "$first"
   done
   probe_memory_targets
   probe_holds

@@ -1,8 +1,8 @@
 # needs: facts probe-networks probe-vms
 # Reads all facts of a hypervisor at once. Changes nothing and writes no file, so it also works on a
-# full disk. Parsed by facts/hostFacts.ts. Starts a fixed number of processes, independent of
-# the number of VMs. Runs without a lock: files that an operation removes during the probe count as
-# absent.
+# full disk. Parsed by facts/hostFacts.ts. Starts a fixed number of processes, and a few more
+# for the pod firewall of each worker. Runs without a lock: files that an operation removes during
+# the probe count as absent.
 
 # Characters that our paths never contain, as a pattern of find.
 UNSAFE='*[!A-Za-z0-9/._+?=@-]*'

@@ -1,4 +1,4 @@
-# needs: microvm guards host-key generation
+# needs: microvm guards host-key generation pod-firewall
 # Installs a VM in microvm.nix's layout, and starts, stops or restarts it. A start stays unconfirmed
 # until the provider has seen the guest: microvm-settle.sh ends it. A live switch is only recorded
 # here; guest-switch.sh does it in the guest.
@@ -8,6 +8,7 @@
 # p_record: the ownership record up to its phase
 # p_known: yes if the provider's state has this VM already
 # p_memory_target: MiB, or empty
+# p_closed: the networks that its taps drop, or empty
 # p_hardware: hash of what the VMM gets with p_runner, or empty
 # p_guest: the system, the guest's address and its host name; `-` where one is not known
 # p_running_guest: the same of the system that runs, or empty
@@ -296,6 +297,7 @@ converge_unit() {
 
 update_running_vm() {
   if [ "$p_reconnect" = yes ]; then reconnect_tap; fi
+  close_taps booted
   case $p_update in
     start | restart) apply_memory_target "$p_name" ;;
     *) apply_memory_target "$p_name" optional ;;
@@ -323,6 +325,7 @@ apply_vm() {
   publish_generation "$p_name"
   set_autostart
   record_memory_target "$p_name" "$p_memory_target"
+  record_closed_networks "${p_closed:-}"
   converge_unit
   put_record "$phase"
   if is_active; then update_running_vm; fi

@@ -109,6 +109,7 @@ move_settings() {
   move "$STATE/autostart/$p_from" "$p_name"
   move "$STATE/imported/$p_from" "$p_name"
   move "$STATE/memory/$p_from" "$p_name"
+  move "$STATE/closed/$p_from" "$p_name"
   remove_files "$RUN/memory/$p_from" "$STATE/hardware/$p_from" "$STATE/guests/$p_from"
   remove_files "$GCROOTS/microvm/$p_from" "$GCROOTS/microvm/booted-$p_from" \
     "$GCROOTS/microvm/old-$p_from"

@@ -120,7 +120,7 @@ uninstall_vm() {
   remove_files "$GCROOTS/microvm/$p_name" "$GCROOTS/microvm/booted-$p_name" \
     "$GCROOTS/microvm/old-$p_name"
   forget_memory_target "$p_name"
-  remove_files "$STATE/hardware/$p_name" "$STATE/guests/$p_name"
+  remove_files "$STATE/hardware/$p_name" "$STATE/guests/$p_name" "$STATE/closed/$p_name"
   mkdir -p "$STATE/shares"
   rm -f "$record.new" # of an interrupted write
   mv -fT "$record" "$share_record"

@@ -3,10 +3,11 @@
 # is created. If somebody removes the tap from the bridge, networkd does not connect it again.
 # p_bridge: the bridge of the VM's own tap, or empty
 
-# The taps of the runner that the VM was started with. User microvm owns the links in the directory
-# of the VM, so only a runner of the Nix store is read.
+# vm_taps [LINK]: the taps of a runner, by default the one that the VM was started with. User
+# microvm owns the links in the directory of the VM, so only a runner of the Nix store is read.
+# shellcheck disable=SC2120 # pod-firewall.sh passes a link
 vm_taps() {
-  runner=$(readlink -f "$MICROVMS/$p_name/booted" || true)
+  runner=$(readlink -f "$MICROVMS/$p_name/${1:-booted}" || true)
   case $runner in
     /nix/store/*) cat "$runner/share/microvm/tap-interfaces" 2>/dev/null || true ;;
   esac

@@ -418,6 +418,14 @@ test("a VM that its host has held back is one fault, with the cause", () => {
   ]);
 });
 
+test("a worker without the rule of the pod firewall is a fault", () => {
+  const stack = healthyStack();
+  set(knownRows(stack.vms)[2], { condition: "drifted", drifted: ["openTaps"] });
+  const { findings } = statusOf(stack);
+  expect(findings).toMatchObject([{ severity: "fault", object: "kw2" }]);
+  expect(JSON.stringify(findings)).toContain("The LAN may reach the pods");
+});
+
 test("an old VM that a forgotten host has held back is a note, and its successor is fine", () => {
   const stack = { ...healthyStack(), heldBackVms: [{ host: "hv3", vm: "kw2" }] };
   set(knownRows(stack.hypervisors)[2], { state: "forgotten" });
