@@ -104,17 +104,23 @@ in
     services.openssh.enable = bool;
     services.openssh.extraConfig = option types.lines "";
     services.openssh.ports = option (types.listOf types.int) [ 22 ];
-    services.openssh.hostKeys = option (types.listOf (types.attrsOf types.raw)) [
-      {
-        type = "rsa";
-        bits = 4096;
-        path = "/etc/ssh/ssh_host_rsa_key";
+    services.openssh.hostKeys = option (types.listOf (types.attrsOf types.raw)) (
+      [
+        {
+          type = "rsa";
+          bits = 4096;
+          path = "/etc/ssh/ssh_host_rsa_key";
+        }
+        {
+          type = "ed25519";
+          path = "/etc/ssh/ssh_host_ed25519_key";
+        }
+      ]
+      ++ lib.optional (lib.trivial.release or null != "26.05") {
+        type = "mldsa44-ed25519";
+        path = "/etc/ssh/ssh_host_mldsa44_ed25519_key";
       }
-      {
-        type = "ed25519";
-        path = "/etc/ssh/ssh_host_ed25519_key";
-      }
-    ];
+    );
     services.openssh.settings.PasswordAuthentication = option types.bool true;
     services.openssh.settings.KbdInteractiveAuthentication = option types.bool true;
     services.openssh.settings.PerSourcePenalties = nullOr types.str;

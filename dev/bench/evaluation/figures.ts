@@ -9,16 +9,14 @@ export type Pass = z.infer<typeof pass>;
 export interface Measured {
   systems: number;
   cores: number;
-  /** Whether shellcheck and pandoc are stubs, on both sides. */
-  hasStubs: boolean;
   /** Passes that evaluate. `editNotCommitted` and `editCommitted` edit one VM in the site file. */
   passes: Record<string, Pass> & Record<"cold" | "editNotCommitted" | "editCommitted", Pass>;
   /** Passes that must not evaluate. */
   cached: Record<string, Pass>;
   /** A plain `nix eval` of the edited VM. */
   oneSystem: Usage;
-  /** One plain `nix eval` of a part of the systems, with the modules that `source` names. */
-  plain: Usage & { systems: number; source: string };
+  /** One plain `nix eval` of a part of the systems, which share no packages. */
+  plain: Usage & { systems: number };
 }
 
 export type Flakes = Record<"template" | "usual", Measured>;
@@ -63,7 +61,7 @@ function tableOf(evaluation: ReturnType<typeof figuresOf>): string {
     "| --- | --- | --- | --- | --- |",
     ...Object.entries({ ...passes, ...cached }).map(([name, one]) => row(name, one)),
     row("plain, 1 system", oneSystem),
-    row(`plain, ${plain.systems} systems, ${plain.source}`, plain),
+    row(`plain, ${plain.systems} systems`, plain),
     "",
     `one edit / one system: ${evaluation.oneEditToOneSystem}`,
     `cold / plain: ${evaluation.coldToPlain} (plain is ${plain.note})`,

@@ -10,14 +10,12 @@ import { encodeNixPath } from "../../../src/site/flakePath";
 import { USAGE, type Options } from "../options";
 import { passCommand } from "./command";
 import { pass, type Flakes, type Measured, type Pass } from "./figures";
-import { STUBS_FILE, asInput, completionOf, currentModules, modulesAt } from "./inputs";
+import { asInput, currentModules } from "./inputs";
 import { Repository, SITE_FILE } from "./repository";
-import { EDITED, hypervisorsOf, sampleOf, withKey } from "./site";
+import { EDITED, sampleOf, withKey } from "./site";
 import { usageOf, type Usage } from "./usage";
 import { addHabits, moduleOf } from "./usual";
 
-/** The release that evaluated all systems with one plain `nix eval`. */
-const PLAIN_COMMIT = "b19cacdc";
 const TIMEOUT_SECONDS = 3600;
 const GUEST_MODULE = join("modules", "guest.nix");
 const TYPO = "services.opnessh";
@@ -37,16 +35,14 @@ export async function measureEvaluation({ sizes: [systems], inputs }: Options): 
 
 async function measureIn(scratch: string, systems: number, inputs: Inputs): Promise<Flakes> {
   const { nixpkgs, microvm, k0s } = directoriesOf(inputs);
-  const changes = completionOf(nixpkgs);
-  const hasStubs = STUBS_FILE in changes || existsSync(join(nixpkgs, STUBS_FILE));
   const at = (name: string): string => join(scratch, "inputs", name);
   const urls = await step("committing the inputs", async () => ({
-    nixpkgs: await asInput(nixpkgs, at("nixpkgs"), changes),
+    nixpkgs: await asInput(nixpkgs, at("nixpkgs")),
     microvm: await asInput(microvm, at("microvm")),
     "k0s-nix": await asInput(k0s, at("k0s-nix")),
     "pulumi-microvm": await asInput(currentModules(join(scratch, "modules")), at("modules")),
   }));
-  const machine = { systems, cores: availableParallelism(), hasStubs };
+  const machine = { systems, cores: availableParallelism() };
   const measure = async (name: keyof Flakes): Promise<Measured> => {
     const repository = new Repository(join(scratch, name));
     await step(`locking the ${name} flake`, async () => {
@@ -119,25 +115,13 @@ async function evaluate(repository: Repository, scratch: string, error = ""): Pr
   return pass.parse(JSON.parse(readFileSync(result, "utf8")));
 }
 
-/** A third of the systems, because all 30 would need 17 GiB. */
+/** Systems that share no packages. Only a third of them, because all 30 would need 17 GiB. */
 async function measurePlain(
   repository: Repository,
   modules: string,
   systems: number,
 ): Promise<Measured["plain"]> {
-  const hasCommit = await modulesAt(PLAIN_COMMIT, modules);
-  if (hasCommit) {
-    // That release takes no directory of hypervisors, and gives their modules no keys.
-    const all = hypervisorsOf(systems).map((name) => `${name} = ./hypervisors/${name}.nix;`);
-    repository.edit("flake.nix", (text) =>
-      text.replace("hypervisors = ./hypervisors;", `hypervisors = { ${all.join(" ")} };`),
-    );
-    const host = join("modules", "host.nix");
-    repository.write(host, readFileSync(join(modules, "templates", "site", host), "utf8"));
-    await repository.commit();
-  } else {
-    writeFileSync(join(currentModules(modules), "nixos", "lib", "sharedPkgs.nix"), "_: { }\n");
-  }
+  writeFileSync(join(currentModules(modules), "nixos", "lib", "sharedPkgs.nix"), "_: { }\n");
   const sample = sampleOf(systems);
   const words = [
     "--override-input",
@@ -149,8 +133,7 @@ async function measurePlain(
   const used = await step(`plain, ${sample.length} systems`, () =>
     plainEval(repository, "", words),
   );
-  const source = hasCommit ? PLAIN_COMMIT : "this checkout without shared packages";
-  return { ...used, systems: sample.length, source };
+  return { ...used, systems: sample.length };
 }
 
 function plainEval(repository: Repository, attribute: string, words: string[]): Promise<Usage> {

@@ -33,11 +33,11 @@ test("the ratios use the slower site edit, the scaled baseline and the highest p
     ...{ processorSeconds, wallSeconds: 30, peakMiB, evaluations },
   });
   const template = {
-    ...{ systems: 30, cores: 2, hasStubs: false },
+    ...{ systems: 30, cores: 2 },
     passes: { cold: pass(60, 2000), editNotCommitted: pass(12, 2100), editCommitted: pass(9) },
     cached: { noChange: pass(1, 0, 0), labels: pass(9, 0, 1) },
     oneSystem: pass(10),
-    plain: { ...pass(50, 6000), systems: 10, source: "a commit" },
+    plain: { ...pass(50, 6000), systems: 10 },
   };
   const passes = { ...template.passes, cold: pass(120, 2900), editOfOwnModule: pass(150) };
   const { evaluation } = evaluationFiguresOf({ template, usual: { ...template, passes } });

@@ -37,7 +37,9 @@ let
         inherit (config.networking) hostName;
         vmHostPackages = config.microvm.vmHostPackages // {
           writeShellScript = _: text: ''"$(keep ${lib.escapeShellArg text})"'';
-          buildPackages.runCommand = _: _: commands: commands;
+          buildPackages = lib.genAttrs [ "runCommand" "runCommandLocal" ] (
+            _: _: _: commands: commands
+          );
         };
       };
     };

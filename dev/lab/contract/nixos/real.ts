@@ -16,6 +16,8 @@ export interface Inputs {
 }
 
 const EVALUATION_SECONDS = 1800;
+/** Most sites fit into it, so Nix collects no garbage, which is slow. */
+const HEAP_SIZE = "4G";
 
 const strings = z.array(z.string());
 const system = z.object({
@@ -68,7 +70,7 @@ export async function evaluate(nixFile: string, paths: Record<string, string>): 
   const file = join(labSource, "contract", "nixos", nixFile);
   const values = Object.entries(paths).flatMap(([name, path]) => ["--argstr", name, path]);
   const text = await run(["nix-instantiate", "--eval", "--strict", "--json", file, ...values], {
-    env: { ...process.env, NIX_REMOTE: "dummy://" },
+    env: { GC_INITIAL_HEAP_SIZE: HEAP_SIZE, ...process.env, NIX_REMOTE: "dummy://" },
     timeoutSeconds: EVALUATION_SECONDS,
   });
   return JSON.parse(text);
