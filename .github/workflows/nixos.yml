@@ -16,6 +16,11 @@ jobs:
   check:
     runs-on: ubuntu-latest
     timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        # The release of the template, and the oldest one that we support.
+        release: ["26.11", "26.05"]
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
@@ -36,6 +41,7 @@ jobs:
           mkdir "$RUNNER_TEMP/site"
           cd "$RUNNER_TEMP/site"
           nix flake init -t "path:$GITHUB_WORKSPACE"
+          sed -i 's|/nixos-[0-9.]*"|/nixos-${{ matrix.release }}"|' flake.nix
           git init -q && git add -A
           nix flake lock --override-input pulumi-microvm "path:$GITHUB_WORKSPACE"
 

@@ -78,15 +78,25 @@ export async function checkHostUnits(report: Report, title: string, host: System
   await report.check(`${title} has these units of microvm.nix and of ours, and no others`, () =>
     same(names.sort(), Object.keys(UNITS).sort(), "units"),
   );
-  for (const [name, expected] of Object.entries(UNITS)) {
+  await checkUnits(report, title, host, UNITS);
+}
+
+/** `units`: all settings of each unit, by its name. */
+export async function checkUnits(
+  report: Report,
+  title: string,
+  system: System,
+  units: Readonly<Record<string, string>>,
+): Promise<void> {
+  for (const [name, expected] of Object.entries(units)) {
     await report.check(`${title}: the dependencies and commands of ${name}`, () =>
-      same(actualOf(host, name), settingsOf(expected.replaceAll(/^ +/gm, "")), "settings"),
+      same(actualOf(system, name), settingsOf(expected.replaceAll(/^ +/gm, "")), "settings"),
     );
   }
 }
 
-function actualOf(host: System, name: string): Settings {
-  const { text, wantedBy } = entry(host.units, name);
+function actualOf(system: System, name: string): Settings {
+  const { text, wantedBy } = entry(system.units, name);
   const lines = [...text.split("\n"), ...wantedBy.map((target) => `WantedBy=${target}`)]
     .filter((line) => !IGNORED.test(line.split("=")[0] ?? ""))
     // These lines do nothing without the programs, and runner.ts checks that runners lack them.

@@ -16,8 +16,8 @@ export interface Inputs {
 }
 
 const EVALUATION_SECONDS = 1800;
-/** Most sites fit into it, so Nix collects no garbage, which is slow. */
-const HEAP_SIZE = "4G";
+/** Nix first collects garbage at this size. That is slow, and about three systems fit. */
+const HEAP_SIZE = "2G";
 
 const strings = z.array(z.string());
 const system = z.object({

@@ -1,6 +1,7 @@
 /** What the options that our modules set result in. */
 import { holds, matches, same, type Report } from "../report";
 import { entry, type Facts, type Guest, type System } from "./facts";
+import { checkUnits } from "./hostUnits";
 import { settingsOf } from "./unitFile";
 
 const GUEST_SSHD = {
@@ -15,6 +16,23 @@ const ACTIVATION = [
   ["etc", "pulumi-microvm"],
   ["pulumi-microvm-restore-users", "users", "pulumi-microvm-save-users"],
 ];
+
+/** Of nixos/modules/host-paths.nix. */
+const WORKER_UNITS = {
+  "k0s-host-paths.service": `Before=k0s.service
+    RequiresMountsFor=/var/lib/host-paths
+    Type=oneshot
+    RemainAfterExit=yes
+    ExecStart=/bin/sh host-paths-boot start
+    ExecStop=/bin/sh host-paths-boot stop
+    TimeoutStopSec=150
+    WantedBy=multi-user.target`,
+  "k0s-disk-watch.service": `PartOf=k0s.service
+    After=k0s.service k0s-host-paths.service
+    ExecStart=/bin/sh k0s-disk-watch
+    Restart=always
+    WantedBy=k0s.service multi-user.target`,
+};
 
 export async function checkHypervisor(report: Report, title: string, host: System): Promise<void> {
   await report.check(`${title}: Nix has flakes, and sshd forwards connections to guests`, () => {
@@ -31,6 +49,7 @@ export async function checkGuest(report: Report, title: string, guest: Guest): P
     same(Object.fromEntries(found), GUEST_SSHD, "sshd");
   });
   await checkK0s(report, title, guest);
+  if (guest.site.role?.includes("worker")) await checkUnits(report, title, guest, WORKER_UNITS);
   await checkGrowth(report, title, guest);
   await checkLocale(report, title, guest);
   await checkModules(report, title, guest);

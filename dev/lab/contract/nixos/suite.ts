@@ -29,6 +29,7 @@ import { checkEdits, checkGuest, checkHypervisor, checkWarnings } from "./settin
 import { checkSharedPkgs } from "./shared";
 import { editedTemplate, guides, oneOfEachShape, setups, template, variants } from "./sites";
 import type { Site } from "./sites";
+import { checkTools } from "./tools";
 
 export interface NixosOptions {
   /** Default: the lab. */
@@ -62,6 +63,7 @@ export async function nixosSuite(
   for (const site of [...guides(), variants()]) await check(site);
   if (inputs === undefined) return;
   for (const site of setups()) await check(oneOfEachShape(site));
+  await checkTools(report, inputs);
   await checkPlainHost(report, inputs);
   await checkKeptHosts(report, inputs);
   await checkOtherJobs(report, inputs);
