@@ -48,10 +48,12 @@ export async function checkRunner(report: Report, title: string, guest: Guest): 
     // The lab's runner for QEMU computes its arguments, so only its process has them.
     if (lines.at(-1)?.includes("[@]") === true) return;
     const { mac } = z.object({ mac: z.string() }).parse(site.network);
+    // QEMU hangs with exactly 2GiB, so mkSite gives it less.
+    const expectedMiB = vmm === "qemu" && site.memoryMiB === 2048 ? 2047 : site.memoryMiB;
     const { vcpu, memoryMiB, macs, disks = [] } = hardware ?? {};
     same(
       [vcpu, memoryMiB, macs, disks.map(({ path }) => path)],
-      [site.vcpu, site.memoryMiB, [mac], site.volumes.map(({ image }) => image)],
+      [site.vcpu, expectedMiB, [mac], site.volumes.map(({ image }) => image)],
       "vCPUs, memory, MACs and disks",
     );
   });
