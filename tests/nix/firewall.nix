@@ -1,11 +1,12 @@
 # A script that starts the firewall of NixOS as far as it concerns packets through the host: the
-# strict reverse-path filter, and with nftables `filterForward`. `npm run contract -- nixos` with
-# the real inputs compares these rules with the real ones.
+# reverse-path filter, and with nftables `filterForward`. `npm run contract -- nixos` with the real
+# inputs compares these rules with the real ones.
 { firewall, nftables, ... }:
 let
   tables = removeAttrs nftables.tables [ "nixos-fw" ];
   tableOf = name: "table ${tables.${name}.family} ${name} {\n${tables.${name}.content}}\n";
   rpfilter = "-t mangle -A nixos-fw-rpfilter";
+  isLoose = firewall.checkReversePath == "loose";
 in
 if nftables.enable then
   ''
@@ -15,7 +16,7 @@ if nftables.enable then
       chain rpfilter {
         type filter hook prerouting priority mangle + 10; policy drop;
         meta nfproto ipv4 udp sport . udp dport { 67 . 68, 68 . 67 } accept
-        fib saddr . mark . iif oif exists accept
+        fib saddr . mark${if isLoose then "" else " . iif"} oif exists accept
         jump rpfilter-allow
       }
       chain rpfilter-allow {
@@ -46,7 +47,7 @@ else
     ip46tables -t mangle -F nixos-fw-rpfilter 2> /dev/null || true
     ip46tables -t mangle -X nixos-fw-rpfilter 2> /dev/null || true
     ip46tables -t mangle -N nixos-fw-rpfilter 2> /dev/null || true
-    ip46tables ${rpfilter} -m rpfilter --validmark -j RETURN
+    ip46tables ${rpfilter} -m rpfilter --validmark${if isLoose then " --loose" else ""} -j RETURN
     iptables ${rpfilter} -p udp --sport 67 --dport 68 -j RETURN
     iptables ${rpfilter} -s 0.0.0.0 -d 255.255.255.255 -p udp --sport 68 --dport 67 -j RETURN
     ip46tables ${rpfilter} -j DROP

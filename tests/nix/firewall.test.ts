@@ -102,33 +102,36 @@ test.each([
   expect(devices(await factsAfter([broken, ...cure].join("\n")))).toEqual([]);
 });
 
+const STRICT = "{ networking.firewall.checkReversePath = true; }";
+const LOOSE = '{ networking.firewall.checkReversePath = "loose"; }';
+
 describe.each([
-  [false, ["br-v"], (text: string) => text.replace("--validmark", "$& --loose")],
-  [true, ALL, (text: string) => text.replace(" . iif", "")],
-])("the firewall of NixOS with nftables.enable = %s", (isNft, expected, loosened) => {
-  const firewall = (settings = ""): string =>
+  [false, ["br-v"]],
+  [true, ALL],
+])("the firewall of NixOS with nftables.enable = %s", (isNft, expected) => {
+  const firewall = (...settings: string[]): string =>
     z.string().parse(
       evaluate(`import ${checkout}/tests/nix/firewall.nix (t.networks [
-        { networking.nftables.enable = ${isNft}; } ${settings} ]).networking`),
+        { networking.nftables.enable = ${isNft}; } ${settings.join(" ")} ]).networking`),
     );
 
   test("cuts off bridges of the host's own, until it has the settings of the remedy", async () => {
-    const facts = await factsAfter(firewall());
+    const facts = await factsAfter(firewall(STRICT));
     expect(devices(facts)).toEqual(expected);
     expect(findFirewallDrops(facts, LINKS, "before the switch")).toEqual([]);
     expect(JSON.stringify(findFirewallDrops(facts, LINKS, "now"))).toContain("checkReversePath");
-    const left = findFirewallDrops(await factsAfter(loosened(firewall())), LINKS, "now");
+    const left = findFirewallDrops(await factsAfter(firewall(LOOSE)), LINKS, "now");
     const settings = left.map(({ remedy }) => `{ ${remedy.replace(/^.*?: /, "")} }`).join(" ");
-    expect(devices(await factsAfter(loosened(firewall(settings))))).toEqual([]);
+    expect(devices(await factsAfter(firewall(LOOSE, settings)))).toEqual([]);
   });
 
-  test("passes the networks of our modules", async () => {
-    const ours = firewall(`{
+  test.each([STRICT, LOOSE])("passes the networks of our modules with %s", async (filter) => {
+    const networks = `{
       microvm-bridge = { enable = true; physicalNic = "eno1"; };
       microvm-networks.networks.v = { kind = "vlan"; bridge = "br-v"; nic = "eno1"; id = 20; };
       microvm-networks.networks.n = { kind = "nat"; bridge = "br-n"; };
-    }`);
-    expect(devices(await factsAfter(ours))).toEqual([]);
+    }`;
+    expect(devices(await factsAfter(firewall(filter, networks)))).toEqual([]);
   });
 });
 

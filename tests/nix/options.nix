@@ -4,6 +4,8 @@
 { lib }:
 let
   inherit (lib) mkOption types;
+  # The defaults are those of NixOS 26.11, unless `lib` is the real one of an older release.
+  isBefore2611 = builtins.compareVersions (lib.trivial.release or "26.11") "26.11" < 0;
   option = type: default: mkOption { inherit type default; };
   required = type: mkOption { inherit type; };
   bool = option types.bool false;
@@ -58,7 +60,10 @@ in
     networking.useDHCP = option types.bool true;
     networking.dhcpcd.denyInterfaces = listOf types.str;
     networking.firewall.enable = option types.bool true;
-    networking.firewall.checkReversePath = option types.bool true;
+    networking.firewall.checkReversePath = option (types.oneOf [
+      types.bool
+      (types.enum [ "strict" "loose" ])
+    ]) (if isBefore2611 then true else "loose");
     networking.firewall.allowedTCPPorts = listOf types.int;
     networking.firewall.allowedUDPPorts = listOf types.int;
     networking.firewall.extraCommands = option types.lines "";
@@ -116,7 +121,7 @@ in
           path = "/etc/ssh/ssh_host_ed25519_key";
         }
       ]
-      ++ lib.optional (lib.trivial.release or null != "26.05") {
+      ++ lib.optional (!isBefore2611) {
         type = "mldsa44-ed25519";
         path = "/etc/ssh/ssh_host_mldsa44_ed25519_key";
       }

@@ -124,7 +124,11 @@ let
         // lib.optionalAttrs (services ? microvm-networks) {
           "microvm-networks.json" = config.environment.etc."microvm-networks.json".text;
         };
-      firewall = import ./firewall.nix config.networking;
+      # With the strict filter, which drops more than the default of NixOS 26.11.
+      firewall = import ./firewall.nix {
+        inherit (config.networking) nftables;
+        firewall = config.networking.firewall // { checkReversePath = "strict"; };
+      };
       access = (import ../../nixos/lib/access.nix config).network or null;
     };
 
