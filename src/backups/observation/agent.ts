@@ -3,6 +3,8 @@ import { PassThrough, Writable } from "node:stream";
 import { finished } from "node:stream/promises";
 import type { z } from "zod";
 import { ProviderError, hasReason } from "../../base/errors";
+import { within } from "../../base/wait";
+import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { AgentRequest } from "../clients/agent";
 import { listReadyNodes } from "../clients/placement";
 import { resticSnapshotList } from "../clients/receipts";
@@ -26,10 +28,12 @@ export function openBackupAgents(context: ReadContext): BackupAgents {
     readAccess: () => context.readBucket?.() ?? Promise.resolve(undefined),
     async run(request, output, node) {
       const { pool } = context;
+      // A stopped app may wait for the list, and restic would try a silent bucket for 15 minutes.
+      const limits = request.task === "list" ? within(context, ANSWER_SECONDS) : context;
       const workers = Object.entries(pool.cluster().config.members)
         .filter(([, { role, host }]) => isWorker(role) && pool.closed(host) === undefined)
         .map(([name, member]) => ({ ...member, name, node: member.hostName ?? name }));
-      const ready = node === undefined ? await listReadyNodes(pool.cluster().objects(context)) : [];
+      const ready = node === undefined ? await listReadyNodes(pool.cluster().objects(limits)) : [];
       const wanted = [node, ...ready.map(({ metadata }) => metadata.name)];
       const what = node === undefined ? "no worker is ready" : `${node} is out of reach`;
       let failure = new ProviderError("operation", what, `For the cause: ${ownCommand("status")}`);
@@ -41,7 +45,7 @@ export function openBackupAgents(context: ReadContext): BackupAgents {
           output: new Writable({ write: (bytes, _, done) => output.write(bytes, done) }),
         };
         try {
-          await pool.guest(worker.host, worker).transfer(context, "backup-task", parameters, data);
+          await pool.guest(worker.host, worker).transfer(limits, "backup-task", parameters, data);
           await finished(output.end(), { readable: false });
           return;
         } catch (error) {

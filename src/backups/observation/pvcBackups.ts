@@ -2,7 +2,6 @@
 import { ProviderError, errorText, hasReason } from "../../base/errors";
 import { asUnread } from "../../base/reading";
 import type { UnreadPart } from "../../base/reading";
-import { within } from "../../base/wait";
 import { readCheckResult, readClusterUpload } from "../clients/check";
 import type { BackupCheckResult, ClusterBackupUpload } from "../clients/check";
 import type { InstalledBackups } from "../clients/installation";
@@ -10,7 +9,6 @@ import { judgePvcBackups } from "../clients/judge";
 import type { PvcBackups } from "../clients/judge";
 import type { StoredSnapshot } from "../clients/receipts";
 import { adviseOnBucket } from "../clients/resticErrors";
-import { ANSWER_SECONDS } from "../../clients/host/guest";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { listPersistentVolumes, listPvcs } from "../../clients/kube/volumes";
 import { listBucketSnapshots, openBackupAgents } from "./agent";
@@ -34,7 +32,7 @@ export async function observePvcBackups(
 
 async function listSnapshots(context: ReadContext): Promise<StoredSnapshot[]> {
   try {
-    return await listBucketSnapshots(openBackupAgents(within(context, ANSWER_SECONDS)));
+    return await listBucketSnapshots(openBackupAgents(context));
   } catch (error) {
     const lacksAgent = hasReason(error, "foreign");
     if (!lacksAgent || context.listSnapshotsHere === undefined) throw error;

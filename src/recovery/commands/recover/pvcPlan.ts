@@ -120,9 +120,16 @@ function findEndsOfLines(volumes: PvcVolume[], facts: PvcFacts): PvcVolume[] {
   // A backup that the loss has interrupted must not hide the complete one of an earlier volume.
   const own = known.every(isOnlyAttempted) ? known : known.filter((one) => !isOnlyAttempted(one));
   const lastChosen = own.findLast(({ isChosen }) => isChosen)?.generation ?? -Infinity;
-  const ends = own.filter(({ generation }) => generation >= lastChosen);
+  const ends = own.filter((one) => one.generation >= lastChosen && !isContinued(one, own));
   const withData = ends.filter(mayHaveData);
   return withData.length > 0 ? withData : ends.slice(-1);
+}
+
+/** Without generations, only this orders two volumes: one was restored from the other's end. */
+function isContinued(volume: PvcVolume, all: readonly PvcVolume[]): boolean {
+  const last = volume.snapshots.at(-1);
+  if (volume.generation !== 0 || volume.bound !== undefined || last === undefined) return false;
+  return all.some(({ bound }) => bound?.restoredFrom === last.id);
 }
 
 /** Undefined if the PVC is owed nothing, or nothing that a new plan could lose. */

@@ -76,8 +76,11 @@ export function listPvcVolumes(pvc: string, facts: PvcFacts): PvcVolume[] {
   }
 
   // Only its time hints at the volume of K8up's backup without a receipt. The plan names others.
+  // A volume with only such backups has got its generation later, so the first one counts too.
+  const generations = [...volumes.values()].map(({ generation }) => generation);
+  const first = Math.max(Math.min(...generations), FIRST_GENERATION);
   const ofK8up = [...volumes.values()]
-    .filter(({ generation }) => generation <= FIRST_GENERATION || generation === Infinity)
+    .filter(({ generation }) => generation <= first || generation === Infinity)
     .sort((a, b) => a.since - b.since);
   for (const one of snapshots.filter(({ receipt }) => receipt?.volume === undefined)) {
     const volume = ofK8up.findLast(({ since }) => since <= Date.parse(one.time)) ?? note();

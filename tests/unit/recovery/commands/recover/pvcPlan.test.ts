@@ -175,6 +175,27 @@ test.each<[string, Partial<PvcFacts>, object]>([
     { snapshot: { id: "day-5" }, other: { snapshots: [{ id: "day-2" }] } },
   ],
   [
+    "an earlier release has restored from its last backup, as the cluster knows",
+    {
+      ...volume("present", 4, { ...CHOSEN, restoredFrom: "day-2" }),
+      ...backups(backup(2, 1, UNCOUNTED), backup(5, 4, { ...UNCOUNTED, accepted: true })),
+    },
+    { action: "keep" },
+  ],
+  [
+    "an earlier release has restored, and whose source has a later backup",
+    {
+      ...volume("present", 4, { ...CHOSEN, restoredFrom: "day-2" }),
+      ...backups(backup(2, 1, UNCOUNTED), backup(6, 1, UNCOUNTED)),
+    },
+    { doubt: "two lines" },
+  ],
+  [
+    "has backups without receipts, and then counted ones",
+    backups(withoutReceipt(2, 5), backup(3, 1, { generation: 1001, serial: 1001 })),
+    { action: "restore", snapshot: { id: "day-3" } },
+  ],
+  [
     "has only backups of an earlier release",
     backups(backup(2, 1, UNCOUNTED), backup(3, 1, UNCOUNTED)),
     { snapshot: { id: "day-3" } },
