@@ -1,5 +1,5 @@
 /** The backups of a PVC that have data, for tests that start from restic's list. */
-import { listBackupAttempts } from "../src/backups/clients/receipts";
+import { listBackupAttempts } from "../src/backups/rules/receipts";
 
 export const listClaimSnapshots = (...args: Parameters<typeof listBackupAttempts>) =>
   listBackupAttempts(...args).flatMap(({ snapshot }) => snapshot ?? []);

@@ -65,6 +65,8 @@ function locate(file) {
   if (parts[0] !== "src" && parts[0] !== "components") return { below: parts };
   if (parts[0] === "src") parts.shift();
   const feature = parts[0] in MAY_IMPORT ? undefined : parts.shift();
+  // The pure rules of a feature work on the types of its clients, and share their entry.
+  if (parts[0] === "rules") parts.unshift("clients");
   return { feature, layer: parts.shift(), below: parts };
 }
 

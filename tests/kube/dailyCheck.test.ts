@@ -8,7 +8,7 @@ import { setTimeout } from "node:timers/promises";
 import { Restic } from "../../src/backups/clients/restic";
 import { retentionSchema } from "../../src/backups/contract/backups";
 import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";
-import { hoursAgo, snapshotsOf } from "../unit/backups/clients/bucket";
+import { hoursAgo, snapshotsOf } from "../unit/backups/rules/bucket";
 import { IDENTITY, VOLUME, checkedSite } from "../unit/backups/agent/checkedSite";
 import { createEmptyRepository } from "./emptyRepository";
 

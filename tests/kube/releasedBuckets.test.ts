@@ -2,9 +2,9 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
-import { groupByPvc } from "../../src/backups/clients/receipts";
+import { groupByPvc } from "../../src/backups/rules/receipts";
 import { Restic } from "../../src/backups/clients/restic";
-import { choosePvcSnapshotsToForget } from "../../src/backups/clients/retention";
+import { choosePvcSnapshotsToForget } from "../../src/backups/rules/retention";
 import { CLUSTER_REPOSITORY_END, retentionSchema } from "../../src/backups/contract/backups";
 import { parseVmMarks } from "../../src/recovery/contract/vmMarks";
 import { ensureRestic } from "../../dev/lab/kubernetes/backupPrograms";

@@ -13,7 +13,7 @@ import { PV_API, pvcApiPath, pvcTitle } from "../../src/clients/kube/volumes";
 import { FORMER_RECLAIM_LABEL } from "../../src/pvcs/contract/retention";
 import { getPvc, getPersistentVolume } from "../../src/clients/kube/volumes";
 import type { PvcName } from "../../src/clients/kube/volumes";
-import { dividePvcHistory } from "../../src/backups/clients/history";
+import { dividePvcHistory } from "../../src/backups/rules/history";
 import type { VolumeContent } from "../../src/pvcs/commands/reattach/contents";
 import { helmMerge } from "../../src/gitops/tree/json";
 import { HostPool } from "../../src/provider/lifecycle/pool";

@@ -4,7 +4,7 @@ import { BACKUP_NAMESPACE, UPLOAD_RESULT_NAME } from "../../src/backups/contract
 import { backupName } from "../k0s/machines";
 import type { Machines } from "../k0s/machines";
 import type { Objects } from "../k0s/objects";
-import { settingsMap } from "../unit/backups/clients/bucket";
+import { settingsMap } from "../unit/backups/rules/bucket";
 
 const namespace = "shop";
 

@@ -2,10 +2,10 @@
 import { randomBytes } from "node:crypto";
 import { errorWithoutRemedy } from "../../base/errors";
 import type { PvcOutcome } from "../clients/agent";
-import { findPresentGeneration, readNotedGeneration } from "../clients/generations";
+import { findPresentGeneration, readNotedGeneration } from "../rules/generations";
 import type { PlacedPvc } from "../clients/placement";
-import { pvcPathInSnapshot, readSnapshotTags } from "../clients/receipts";
-import type { BackupAttempt, ListedSnapshot } from "../clients/receipts";
+import { pvcPathInSnapshot, readSnapshotTags } from "../rules/receipts";
+import type { BackupAttempt, ListedSnapshot } from "../rules/receipts";
 import { getPvc, pvcTitle } from "../../clients/kube/volumes";
 import type { KubePvc } from "../../clients/kube/volumes";
 import { PVC_ACCEPTED, PVC_DATA_SINCE, MOVED_FROM, REATTACHED } from "../contract/pvcBackups";
@@ -84,7 +84,7 @@ function beginPart(worker: Worker, target: PvcToBackUp, shared: AttemptSettings[
   return { ...target, settings };
 }
 
-/** The fields by which backups/clients/history.ts tells the volumes of a PVC apart. */
+/** The fields by which backups/rules/history.ts tells the volumes of a PVC apart. */
 function describeVolume(target: PvcToBackUp): AttemptSettings["tags"] {
   const { pvc, volume, attempts, serial } = target;
   const { annotations, creationTimestamp } = pvc.metadata;

@@ -1,7 +1,7 @@
 /** Runs restic on the files of one volume, which it sees at the path that the snapshots have. */
 import { statfsSync } from "node:fs";
 import { z } from "zod";
-import { pvcPathInSnapshot } from "../clients/receipts";
+import { pvcPathInSnapshot } from "../rules/receipts";
 import { unlessThrown } from "../../contract/errors";
 import { fromJson } from "../../contract/json";
 import { formatBytes } from "../../contract/sizes";

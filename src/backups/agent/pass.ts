@@ -3,7 +3,7 @@ import { z } from "zod";
 import type { Finished } from "../../base/process";
 import { PollAgain, poll } from "../../base/wait";
 import type { RetryAttempt } from "../../base/wait";
-import { pvcPathInSnapshot, receiptPath, toSnapshotTags } from "../clients/receipts";
+import { pvcPathInSnapshot, receiptPath, toSnapshotTags } from "../rules/receipts";
 import { RESTIC_EXIT } from "../clients/restic";
 import type { ResticOptions } from "../clients/restic";
 import { resticCause } from "../clients/resticErrors";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { ProviderError } from "../../base/errors";
 import { outputOf, runProgram } from "../../base/process";
 import type { AgentRequest, PutBackResult } from "../clients/agent";
-import { pvcPathInSnapshot } from "../clients/receipts";
+import { pvcPathInSnapshot } from "../rules/receipts";
 import { getPersistentVolume, getPvc, localVolumePath, pvcTitle } from "../../clients/kube/volumes";
 import { explainFillFailure, runResticRestore, syncVolume, withRoomForFill } from "./filling";
 import type { FillJob, Filler } from "./filling";

@@ -1,7 +1,7 @@
 /** Performs one request of a command or of the timer. */
 import type { Writable } from "node:stream";
 import type { AgentRequest } from "../clients/agent";
-import { resticSnapshot } from "../clients/receipts";
+import { resticSnapshot } from "../rules/receipts";
 import { pvcTitle } from "../../clients/kube/volumes";
 import { backUpWorkerPvcs } from "./backup";
 import { putBackIntoPvc } from "./putBack";

@@ -1,7 +1,7 @@
 /** The requests that the agent of a worker takes, and its answers. backups/agent has the agent. */
 import { z } from "zod";
 import { backupSettingsSchema } from "../contract/backups";
-import { BACKUP_FAULTS } from "./receipts";
+import { BACKUP_FAULTS } from "../rules/receipts";
 
 /** The file settings.json beside the agent. */
 export const agentSettings = z.object({

@@ -4,7 +4,7 @@ import { CHECK_RESULT_NAME, UPLOAD_RESULT_NAME } from "../contract/backups";
 import { fromJson } from "../../contract/json";
 import type { ObjectApi } from "../../clients/kube/objectClient";
 import { BACKUP_MAPS_API } from "./installation";
-import { judgedFault } from "./judge";
+import { judgedFault } from "../rules/judge";
 import { withoutResticRetry } from "./resticErrors";
 
 const cause = z.string();

@@ -7,8 +7,8 @@ import { ProviderError } from "../../base/errors";
 import { startProgram } from "../../base/process";
 import type { Finished, StartedProgram } from "../../base/process";
 import { CA_ENTRY } from "../contract/backups";
-import { resticSnapshotList } from "./receipts";
-import type { StoredSnapshot } from "./receipts";
+import { resticSnapshotList } from "../rules/receipts";
+import type { StoredSnapshot } from "../rules/receipts";
 import {
   NO_REPOSITORY_CAUSE,
   adviseOnBucket,

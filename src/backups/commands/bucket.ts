@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { cacheDirectory } from "../../base/cache";
 import { sha256 } from "../../base/hash";
 import { findProgram } from "../../base/programs";
-import type { StoredSnapshot } from "../clients/receipts";
+import type { StoredSnapshot } from "../rules/receipts";
 import { Restic } from "../clients/restic";
 import type { BucketAccess, ResticPlace } from "../clients/restic";
 import {

@@ -17,7 +17,7 @@ export const PVC_DATA_SINCE = "pulumi-microvm/data-since";
  * `pvc accept`, the value is its time, and the volume has it too.
  */
 export const PVC_ACCEPTED = "pulumi-microvm/accepted";
-/** Annotates a volume that was chosen for its PVC, and an accepted PVC: clients/generations.ts. */
+/** Annotates a volume that was chosen for its PVC, and an accepted PVC: rules/generations.ts. */
 export const VOLUME_GENERATION = "pulumi-microvm/volume-generation";
 /** Annotates a volume that has gone to a PVC of another name. The value is the former PVC. */
 export const MOVED_FROM = "pulumi-microvm/moved-from";

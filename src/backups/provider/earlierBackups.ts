@@ -2,7 +2,7 @@
 import { ProviderError, errorText } from "../../base/errors";
 import { withPrivateDirectory } from "../../base/privateDirectory";
 import { findProgram } from "../../base/programs";
-import type { StoredSnapshot } from "../clients/receipts";
+import type { StoredSnapshot } from "../rules/receipts";
 import { Restic } from "../clients/restic";
 import { BUCKET_IN_TREE, MOVE_BUCKET_REMEDY } from "../contract/backups";
 import { getOrCreate } from "../../contract/collections";

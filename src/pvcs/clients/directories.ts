@@ -10,7 +10,7 @@ import { formatRoundedSize } from "../../contract/sizes";
 import type { HostClient } from "../../clients/host/host";
 import type { Call } from "../../clients/host/operation";
 import { splitScriptRows } from "../../clients/host/rows";
-import { formatSnapshotTime } from "../../backups/clients/history";
+import { formatSnapshotTime } from "../../backups/rules/history";
 import { isProvisionedName, localVolumePath } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
 import { localVolumeNode } from "./localData";

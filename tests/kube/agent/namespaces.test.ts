@@ -3,7 +3,7 @@ import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { CHECK_RESULT_API } from "../../../src/backups/clients/check";
-import { readSnapshotTags } from "../../../src/backups/clients/receipts";
+import { readSnapshotTags } from "../../../src/backups/rules/receipts";
 import { KubeRestClient } from "../../../src/clients/kube/objectClient";
 import { MOVED_FROM } from "../../../src/backups/contract/pvcBackups";
 import { backUpWorkerPvcs } from "../../../src/backups/agent/backup";
@@ -12,7 +12,7 @@ import { runWhatIsDue } from "../../../src/backups/agent/tick";
 import type { Worker } from "../../../src/backups/agent/worker";
 import { waitFor } from "../../../dev/support/progress";
 import { PODS, VOLUMES, clusterWith, onNodes } from "../../unit/clients/apps/objects";
-import { CLAIMS, SETTINGS } from "../../unit/backups/clients/bucket";
+import { CLAIMS, SETTINGS } from "../../unit/backups/rules/bucket";
 import { useIdleWatchdogs } from "../../unit/backups/agent/withoutSystemd";
 import { sh, useAgentBench } from "./bench";
 

@@ -1,7 +1,7 @@
 /** Which backup a restore takes, also if two clusters have made some. */
 import { join } from "node:path";
 import { z } from "zod";
-import { findNextSerial } from "../../../src/backups/clients/generations";
+import { findNextSerial } from "../../../src/backups/rules/generations";
 import { BACKUP_OPTIONS_ANNOTATION } from "../../../src/backups/contract/backups";
 import { listBucketSnapshots } from "../../../src/backups/observation/agent";
 import { REPOSITORIES, unpackRecordedBucket } from "../../../dev/lab/release/bucket";

@@ -2,7 +2,7 @@
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { readBackupSettings } from "../../../src/backups/clients/installation";
-import { judgePvcBackups } from "../../../src/backups/clients/judge";
+import { judgePvcBackups } from "../../../src/backups/rules/judge";
 import type { BucketAccess } from "../../../src/backups/clients/restic";
 import { parsePod } from "../../../src/clients/kube/objects";
 import { podsApiPath } from "../../../src/clients/kube/podPaths";

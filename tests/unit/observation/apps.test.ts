@@ -8,7 +8,7 @@ import { openWorkerDisks } from "../../../src/observation/workerDisks";
 import { statusOf } from "../commands/status/statusOf";
 import { DEPLOYMENTS, MEMBERS, NODES, PODS, VOLUMES } from "../clients/apps/objects";
 import { clusterWith, onNodes, pod, volume, workload } from "../clients/apps/objects";
-import { BACKUP_MAPS, CLAIMS, hoursAgo, settingsMap } from "../backups/clients/bucket";
+import { BACKUP_MAPS, CLAIMS, hoursAgo, settingsMap } from "../backups/rules/bucket";
 import type { FakeApi } from "../clients/kube/fakeApi";
 
 jest.mock("../../../src/observation/workerDisks");

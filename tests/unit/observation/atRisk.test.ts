@@ -14,7 +14,7 @@ import {
   settingsMap,
   snapshotsOf,
   volumeName,
-} from "../backups/clients/bucket";
+} from "../backups/rules/bucket";
 import { statusOf } from "../commands/status/statusOf";
 
 jest.mock("../../../src/observation/workerDisks");

@@ -5,7 +5,7 @@ import { addApp, addBucket, addClaim, addUpload } from "../../sweep/apps";
 import { FACTS_BESIDE_THE_API } from "../../sweep/harmless";
 import { SweptSite } from "../../sweep/site";
 import type { Harmless } from "../../sweep/sweep";
-import { hoursAgo, snapshotsOf } from "../backups/clients/bucket";
+import { hoursAgo, snapshotsOf } from "../backups/rules/bucket";
 
 const SITE = members("kc1", "kw1", "kw2");
 

@@ -14,17 +14,14 @@ import { takeReading } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
 import { CHECK_RESULT_API, readCheckResult, readClusterUpload } from "../../clients/check";
 import type { BackupCheckFault, BackupCheckResult, CheckedRepository } from "../../clients/check";
-import { isBackupFromFuture } from "../../clients/history";
+import { isBackupFromFuture } from "../../rules/history";
 import { readRepositoryIds } from "../../clients/installation";
 import type { InstalledBackups } from "../../clients/installation";
-import { judgePvcBackups, judgeClusterBackup } from "../../clients/judge";
-import { compareBackups } from "../../clients/receipts";
-import type { StoredSnapshot } from "../../clients/receipts";
+import { judgePvcBackups, judgeClusterBackup } from "../../rules/judge";
+import { compareBackups } from "../../rules/receipts";
+import type { StoredSnapshot } from "../../rules/receipts";
 import type { Restic } from "../../clients/restic";
-import {
-  choosePvcSnapshotsToForget,
-  chooseClusterSnapshotsToForget,
-} from "../../clients/retention";
+import { choosePvcSnapshotsToForget, chooseClusterSnapshotsToForget } from "../../rules/retention";
 import { ONE_PAGE } from "../../../clients/kube/objectClient";
 import type { KubeRestClient } from "../../../clients/kube/objectClient";
 import {

@@ -1,5 +1,5 @@
 /** Reads a repository back, and prunes it. */
-import type { StoredSnapshot } from "../../clients/receipts";
+import type { StoredSnapshot } from "../../rules/receipts";
 import { RESTIC_EXIT } from "../../clients/restic";
 import type { Restic } from "../../clients/restic";
 

@@ -1,5 +1,5 @@
 /** What the capture of a moment needs from the worker, and what it answers. */
-import type { BackupFault } from "../../clients/receipts";
+import type { BackupFault } from "../../rules/receipts";
 
 export type SnapshotKind = "live" | "paused" | "moment";
 

@@ -8,7 +8,7 @@
  * A higher generation alone proves nothing, because a rehearsal of `recover` leaves one too. So the
  * state or a disk must have that controller. Times only order the backups of the chosen cluster.
  */
-import { formatSnapshotTime } from "../../clients/history";
+import { formatSnapshotTime } from "../../rules/history";
 import { isSuccessorOf } from "../../../recovery/contract/vmMarks";
 import type { VmIdentity, VmMark } from "../../../recovery/contract/vmMarks";
 import { clusterBackupTime } from "../findings/clusterBackups";

@@ -1,7 +1,7 @@
 /** Says what each fault of the backups means, and what to do. Pure. */
 import type { BackupCheckFault } from "../../clients/check";
-import { formatSnapshotTime } from "../../clients/history";
-import type { BackupReceipt } from "../../clients/receipts";
+import { formatSnapshotTime } from "../../rules/history";
+import type { BackupReceipt } from "../../rules/receipts";
 import { adviseOnBucket } from "../../clients/resticErrors";
 import { BACKUP_ANNOTATION, BACKUP_OPTIONS_ANNOTATION } from "../../contract/backups";
 import { PVC_BACKUPS_PAGE } from "../../contract/pvcBackups";

@@ -1,8 +1,8 @@
 /** Whether the cluster has a recent backup that somebody can open, and an alarm. Pure. */
 import { knownValue } from "../../../base/reading";
 import { DAY_MS } from "../../../base/wait";
-import { formatSnapshotTime } from "../../clients/history";
-import { isClusterBackupDue } from "../../clients/judge";
+import { formatSnapshotTime } from "../../rules/history";
+import { isClusterBackupDue } from "../../rules/judge";
 import { BACKUP_KEY_REMEDY } from "../../contract/backups";
 import { ownCommand, pulumiCommand } from "../../../contract/commands";
 import { NO_MONITOR, NO_MONITOR_REMEDY } from "../../contract/firstBackups";

@@ -6,8 +6,8 @@
  */
 import { knownRows, knownValue } from "../../../base/reading";
 import type { BackupCheckFault } from "../../clients/check";
-import { formatSnapshotTime, isBackupFromFuture } from "../../clients/history";
-import { BACKUP_GRACE_MS, judgeClusterBackup } from "../../clients/judge";
+import { formatSnapshotTime, isBackupFromFuture } from "../../rules/history";
+import { BACKUP_GRACE_MS, judgeClusterBackup } from "../../rules/judge";
 import { nextScheduledRun } from "../../../base/cron";
 import { ownCommand } from "../../../contract/commands";
 import type { DailyCheck } from "../../observation/pvcBackups";

@@ -1,6 +1,6 @@
 /** Finds the backups of PVCs that fail, are overdue, or were not restored. Pure. */
 import { knownRows, knownValue } from "../../../base/reading";
-import type { JudgedFault } from "../../clients/judge";
+import type { JudgedFault } from "../../rules/judge";
 import { BACKUP_ANNOTATION } from "../../contract/backups";
 import { ownCommand } from "../../../contract/commands";
 import { plural, shortList } from "../../../contract/plural";

@@ -1,6 +1,6 @@
 /** The finding for a PVC that two clusters back up, each with its own volume. Pure. */
-import { formatSnapshotTime } from "../../clients/history";
-import type { JudgedFault } from "../../clients/judge";
+import { formatSnapshotTime } from "../../rules/history";
+import type { JudgedFault } from "../../rules/judge";
 import { pvcsSubcommand } from "../../../pvcs/commands/status/rows";
 import { asFault } from "../../../commands/status/findings/finding";
 import type { StackFinding } from "../../../commands/status/findings/finding";

@@ -1,16 +1,16 @@
 /** Finds the backups of PVCs in the bucket, also those of PVCs that no longer exist. */
 import { ProviderError } from "../../../base/errors";
 import { withPrivateDirectory } from "../../../base/privateDirectory";
-import { choosePvcSnapshot, describePvcHistory, dividePvcHistory } from "../../clients/history";
-import type { PvcHistory } from "../../clients/history";
-import { isSnapshotIncomplete } from "../../clients/receipts";
-import type { PvcSnapshot } from "../../clients/receipts";
-import { listBackedUpPvcs } from "../../clients/renames";
-import type { BackedUpPvc } from "../../clients/renames";
+import { choosePvcSnapshot, describePvcHistory, dividePvcHistory } from "../../rules/history";
+import type { PvcHistory } from "../../rules/history";
+import { isSnapshotIncomplete } from "../../rules/receipts";
+import type { PvcSnapshot } from "../../rules/receipts";
+import { listBackedUpPvcs } from "../../rules/renames";
+import type { BackedUpPvc } from "../../rules/renames";
 import type { BucketAccess, Restic, ResticPlace } from "../../clients/restic";
 import { NO_REPOSITORY_CAUSE, adviseOnBucket } from "../../clients/resticErrors";
-import { listBackupRuns } from "../../clients/runs";
-import type { BackupRun } from "../../clients/runs";
+import { listBackupRuns } from "../../rules/runs";
+import type { BackupRun } from "../../rules/runs";
 import {
   getPersistentVolume,
   getPvc,

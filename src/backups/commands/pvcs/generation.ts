@@ -2,7 +2,7 @@
 import { knownRows, takeReading } from "../../../base/reading";
 import { PV_API, listPersistentVolumes, patchObject } from "../../../clients/kube/volumes";
 import type { PvcWork } from "../../../pvcs/commands/work";
-import { findNextGeneration, readNotedGeneration } from "../../clients/generations";
+import { findNextGeneration, readNotedGeneration } from "../../rules/generations";
 import { readBackupSettings } from "../../clients/installation";
 import { VOLUME_GENERATION } from "../../contract/pvcBackups";
 import { listBucketSnapshots } from "../../observation/agent";

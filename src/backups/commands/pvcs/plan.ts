@@ -2,10 +2,10 @@
 import { ProviderError } from "../../../base/errors";
 import { measureGuestDirectory } from "../../../pvcs/clients/directoryCopy";
 import { localVolumeNode } from "../../../pvcs/clients/localData";
-import { choosePvcSnapshot } from "../../clients/history";
+import { choosePvcSnapshot } from "../../rules/history";
 import { needsNoBackup } from "../../clients/installation";
-import { chooseBackupRun, describeBackupRuns } from "../../clients/runs";
-import type { BackupRun } from "../../clients/runs";
+import { chooseBackupRun, describeBackupRuns } from "../../rules/runs";
+import type { BackupRun } from "../../rules/runs";
 import { listPersistentVolumes, listPvcs, pvcTitle } from "../../../clients/kube/volumes";
 import type { KubePvc, PersistentVolume, PvcName } from "../../../clients/kube/volumes";
 import { listOwedData } from "../../../pvcs/clients/owed/records";

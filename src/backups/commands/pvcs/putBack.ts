@@ -3,7 +3,7 @@ import { ProviderError } from "../../../base/errors";
 import { printable } from "../../../base/printable";
 import { putBackResult } from "../../clients/agent";
 import { placePvcs } from "../../clients/placement";
-import type { PvcSnapshot } from "../../clients/receipts";
+import type { PvcSnapshot } from "../../rules/receipts";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";

@@ -2,7 +2,7 @@
 import { formatDirectorySize } from "../../clients/directories";
 import type { VolumeDirectory } from "../../clients/directories";
 import { describeVolumeLoss } from "../../clients/localData";
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/rules/history";
 import { listPersistentVolumes } from "../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../clients/kube/volumes";
 import { observeVolumeData } from "../../../observation/apps";

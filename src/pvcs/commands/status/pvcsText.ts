@@ -2,7 +2,7 @@
 import type { PvcStatus } from "../../clients/location";
 import { isSeenToBeGone } from "../../clients/localData";
 import type { BackupCheckResult } from "../../../backups/clients/check";
-import type { PvcBackup } from "../../../backups/clients/judge";
+import type { PvcBackup } from "../../../backups/rules/judge";
 import { list, plural, shortList } from "../../../contract/plural";
 import type { DailyCheck } from "../../../backups/observation/pvcBackups";
 import { pvcRowNames } from "./rows";

@@ -1,7 +1,7 @@
 /** Joins what is known of each PVC's data and of its backups. Either can be unread. Pure. */
 import { knownRows, knownValue } from "../../../base/reading";
 import type { PvcStatus } from "../../clients/location";
-import type { PvcBackup } from "../../../backups/clients/judge";
+import type { PvcBackup } from "../../../backups/rules/judge";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import { ownCommand } from "../../../contract/commands";
 import type { AppsStatus } from "../../../observation/apps";

@@ -6,16 +6,16 @@
  *     Tuesday   db complete   uploads incomplete    <- and the plan names the newer backup of db
  */
 import { DAY_MS } from "../../../base/wait";
-import { isSnapshotIncomplete } from "../../../backups/clients/receipts";
-import type { PvcSnapshot } from "../../../backups/clients/receipts";
-import type { BackedUpPvc } from "../../../backups/clients/renames";
+import { isSnapshotIncomplete } from "../../../backups/rules/receipts";
+import type { PvcSnapshot } from "../../../backups/rules/receipts";
+import type { BackedUpPvc } from "../../../backups/rules/renames";
 import {
   describeRunMoments,
   formatSpread,
   listBackupRuns,
   snapshotMoment,
-} from "../../../backups/clients/runs";
-import type { BackupRun } from "../../../backups/clients/runs";
+} from "../../../backups/rules/runs";
+import type { BackupRun } from "../../../backups/rules/runs";
 import { splitPvcTitle } from "../../../clients/kube/volumes";
 import { list } from "../../../contract/plural";
 import { isPvcCertain, namespaceOfPvc } from "./pvcFacts";

@@ -5,7 +5,7 @@
  * worker stay together, and no pod needs to be known. They return to that worker. If it has left
  * the site or lacks the room, they go to the worker that has most room left.
  */
-import { snapshotGeneration } from "../../../backups/clients/receipts";
+import { snapshotGeneration } from "../../../backups/rules/receipts";
 import { getOrCreate, sum } from "../../../contract/collections";
 import { list } from "../../../contract/plural";
 import { BYTES_PER_MIB, MIB_PER_GIB, formatBytes, formatSize } from "../../../contract/sizes";

@@ -1,5 +1,5 @@
 /** The plan of a recovery, as the user confirms it. Pure. */
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/rules/history";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list } from "../../../contract/plural";

@@ -1,7 +1,7 @@
 /** What a recovery has observed of the PVCs, and what it can decide for each. */
 import { hasReleaseInName } from "../../../pvcs/contract/chartNames";
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
-import type { PvcSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/rules/receipts";
 import type { DataSource } from "../../../pvcs/contract/owedData";
 import type { SurveyedVolume } from "./cluster/volumes";
 

@@ -15,9 +15,9 @@
  * one run, and each gets its worker.
  */
 import { DAY_MS } from "../../../base/wait";
-import { FIRST_GENERATION, isSnapshotAfter } from "../../../backups/clients/generations";
-import type { PvcSnapshot } from "../../../backups/clients/receipts";
-import { compareBackups, isSnapshotIncomplete } from "../../../backups/clients/receipts";
+import { FIRST_GENERATION, isSnapshotAfter } from "../../../backups/rules/generations";
+import type { PvcSnapshot } from "../../../backups/rules/receipts";
+import { compareBackups, isSnapshotIncomplete } from "../../../backups/rules/receipts";
 import {
   hasStartedEmpty,
   isClusterCurrent,

@@ -8,7 +8,7 @@ import {
   describeDirectory,
 } from "../../../pvcs/clients/directories";
 import type { VolumeDirectory } from "../../../pvcs/clients/directories";
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/rules/history";
 import { ownCommand } from "../../../contract/commands";
 import { describeDataSource } from "../../../pvcs/contract/owedData";
 import { list } from "../../../contract/plural";

@@ -6,13 +6,13 @@ import {
   FIRST_GENERATION,
   findPresentGeneration,
   isSnapshotAfter,
-} from "../../../backups/clients/generations";
+} from "../../../backups/rules/generations";
 import {
   compareBackups,
   isSnapshotIncomplete,
   snapshotGeneration,
-} from "../../../backups/clients/receipts";
-import type { PvcSnapshot } from "../../../backups/clients/receipts";
+} from "../../../backups/rules/receipts";
+import type { PvcSnapshot } from "../../../backups/rules/receipts";
 import { getOrCreate } from "../../../contract/collections";
 import { isClusterCurrent } from "./pvcFacts";
 import type { PvcFacts, FoundDirectory } from "./pvcFacts";

@@ -5,7 +5,7 @@
  * annotation in the tree says that store/db needs the backups of shop/db. And shop/db must not get
  * them too, or its data would count twice against the room.
  */
-import type { PvcSnapshot } from "../../../backups/clients/receipts";
+import type { PvcSnapshot } from "../../../backups/rules/receipts";
 import { pvcTitle, splitPvcTitle } from "../../../clients/kube/volumes";
 import { findPresentName, listStatedRenames } from "../../../pvcs/gitops/renames/stated";
 import type { TreeObject } from "../../../gitops/tree/objects";

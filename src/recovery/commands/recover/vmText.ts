@@ -1,5 +1,5 @@
 /** What `recover` says about VMs that are, or may be, no longer the site's. Pure. */
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/rules/history";
 import { ownCommand } from "../../../contract/commands";
 import { DOCS } from "../../../contract/manual";
 import { list } from "../../../contract/plural";

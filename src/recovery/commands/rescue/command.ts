@@ -1,7 +1,7 @@
 /** `pulumi-microvm pvc rescue`: fetches the last writes of a PVC from a returned host. */
 import { printable } from "../../../base/printable";
 import { formatDirectorySize } from "../../../pvcs/clients/directories";
-import { formatSnapshotTime } from "../../../backups/clients/history";
+import { formatSnapshotTime } from "../../../backups/rules/history";
 import { pvcTitle } from "../../../clients/kube/volumes";
 import type { PvcName } from "../../../clients/kube/volumes";
 import { list } from "../../../contract/plural";

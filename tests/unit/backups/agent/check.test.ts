@@ -5,13 +5,13 @@ import { errorText } from "../../../../src/base/errors";
 import type { Finished } from "../../../../src/base/process";
 import { readCheckResult } from "../../../../src/backups/clients/check";
 import type { InstalledBackups } from "../../../../src/backups/clients/installation";
-import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
+import type { StoredSnapshot } from "../../../../src/backups/rules/receipts";
 import { Restic } from "../../../../src/backups/clients/restic";
 import { DISK_REPORT_ANNOTATION } from "../../../../src/clients/kube/diskReport";
 import { ETCD_MEMBER_API } from "../../../../src/clients/kube/lists";
 import { retentionSchema } from "../../../../src/backups/contract/backups";
 import { callMonitor } from "../../../../src/backups/agent/check/monitor";
-import { BACKUP_MAPS, hoursAgo, snapshotsOf, volumeName } from "../clients/bucket";
+import { BACKUP_MAPS, hoursAgo, snapshotsOf, volumeName } from "../rules/bucket";
 import { IDENTITY, LEASES, NODES, VOLUME, checkedSite, monitor } from "./checkedSite";
 
 afterEach(() => jest.restoreAllMocks());

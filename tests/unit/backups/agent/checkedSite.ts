@@ -8,7 +8,7 @@ import type { Restic } from "../../../../src/backups/clients/restic";
 import { KubeRestClient } from "../../../../src/clients/kube/objectClient";
 import { runDailyCheck } from "../../../../src/backups/agent/check/check";
 import { clusterWith } from "../../clients/apps/objects";
-import { BACKUP_MAPS, SETTINGS, boundClaim, hoursAgo, volumeName } from "../clients/bucket";
+import { BACKUP_MAPS, SETTINGS, boundClaim, hoursAgo, volumeName } from "../rules/bucket";
 
 export const NODES = "/api/v1/nodes";
 export const LEASES = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases";

@@ -1,7 +1,7 @@
 /** Which worker reads a volume. */
 import { placePvcs } from "../../../../src/backups/clients/placement";
 import { PODS, VOLUMES, clusterWith, onNodes } from "../../clients/apps/objects";
-import { CLAIMS, SETTINGS } from "./bucket";
+import { CLAIMS, SETTINGS } from "../rules/bucket";
 
 const HOST_NAME = "kubernetes.io/hostname";
 

@@ -11,8 +11,8 @@ import {
 } from "../../../../src/commands/status/findings/observedStack";
 import type { ObservedStack } from "../../../../src/commands/status/findings/observedStack";
 import type { BackupCheckFault } from "../../../../src/backups/clients/check";
-import type { JudgedFault } from "../../../../src/backups/clients/judge";
-import { SETTINGS, hoursAgo } from "../../backups/clients/bucket";
+import type { JudgedFault } from "../../../../src/backups/rules/judge";
+import { SETTINGS, hoursAgo } from "../../backups/rules/bucket";
 import { appsWith, failedRead, statusOf } from "./statusOf";
 import { documented } from "../../../troubleshooting";
 

@@ -2,8 +2,8 @@
 import { vmHostName } from "../../../../base/clusterConfig";
 import { localVolumeNode, observeLocalData } from "../../../../pvcs/clients/localData";
 import type { VolumeData } from "../../../../pvcs/clients/localData";
-import { readNotedGeneration } from "../../../../backups/clients/generations";
-import { volumeDataSince } from "../../../../backups/clients/history";
+import { readNotedGeneration } from "../../../../backups/rules/generations";
+import { volumeDataSince } from "../../../../backups/rules/history";
 import { isProvisionedName, pvcTitle } from "../../../../clients/kube/volumes";
 import type { PersistentVolume } from "../../../../clients/kube/volumes";
 import { PVC_DATA_SINCE, RESTORED_SNAPSHOT } from "../../../../backups/contract/pvcBackups";

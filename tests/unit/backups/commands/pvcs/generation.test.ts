@@ -3,7 +3,7 @@ import type { Writable } from "node:stream";
 import { noteChosenVolumes } from "../../../../../src/backups/commands/pvcs/generation";
 import { VOLUME_GENERATION } from "../../../../../src/backups/contract/pvcBackups";
 import { VOLUMES, clusterWith } from "../../../clients/apps/objects";
-import { BACKUP_MAPS, hoursAgo, settingsMap, snapshotsOf } from "../../clients/bucket";
+import { BACKUP_MAPS, hoursAgo, settingsMap, snapshotsOf } from "../../rules/bucket";
 
 const LISTED = snapshotsOf({ time: hoursAgo(-99), volume: "former", generation: "4", serial: "9" });
 

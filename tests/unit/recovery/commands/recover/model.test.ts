@@ -2,7 +2,7 @@
  * Random histories of a site against the decisions of `recover`. The rules are in
  * the files of model/ whose names say so. MODEL_HISTORIES sets their number.
  */
-import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { PvcSnapshot } from "../../../../../src/backups/rules/receipts";
 import type { JudgedVm } from "../../../../../src/recovery/observation/namesakes/verdict";
 import type { PlannedPvc } from "../../../../../src/recovery/commands/recover/pvcFacts";
 import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";

@@ -1,5 +1,5 @@
 /** Whole plans of `recover`, as the user reads them. */
-import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { PvcSnapshot } from "../../../../../src/backups/rules/receipts";
 import { withoutCommandMarks } from "../../../../../src/contract/commands";
 import type { PvcFacts } from "../../../../../src/recovery/commands/recover/pvcFacts";
 import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";

@@ -7,7 +7,7 @@ import {
   describeUnusedData,
 } from "../../../../../src/recovery/commands/recover/pvcText";
 import { refuseUnreadWorkers } from "../../../../../src/recovery/commands/recover/refusals";
-import type { BackupReceipt, PvcSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { BackupReceipt, PvcSnapshot } from "../../../../../src/backups/rules/receipts";
 import type { DataSource } from "../../../../../src/pvcs/contract/owedData";
 import { recoveryRecord } from "../../../../../src/recovery/contract/recovery";
 import { listPlannedData } from "../../../../../src/recovery/commands/recover/plannedData";

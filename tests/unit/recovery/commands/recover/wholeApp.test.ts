@@ -1,5 +1,5 @@
 /** The PVCs of one app in the plan of `recover`: their run, and their worker. */
-import type { PvcSnapshot } from "../../../../../src/backups/clients/receipts";
+import type { PvcSnapshot } from "../../../../../src/backups/rules/receipts";
 import type { PvcFacts, WorkerRoom } from "../../../../../src/recovery/commands/recover/pvcFacts";
 import { planPvcsForRecovery } from "../../../../../src/recovery/commands/recover/pvcPlan";
 import { describePvcFate } from "../../../../../src/recovery/commands/recover/pvcText";

@@ -1,7 +1,7 @@
 /** The rule for clocks: the plan is the same if each volume has had a clock that is weeks off. */
 import { DAY_MS } from "../../../../../../src/base/wait";
-import { readSnapshotTags, toSnapshotTags } from "../../../../../../src/backups/clients/receipts";
-import type { StoredSnapshot } from "../../../../../../src/backups/clients/receipts";
+import { readSnapshotTags, toSnapshotTags } from "../../../../../../src/backups/rules/receipts";
+import type { StoredSnapshot } from "../../../../../../src/backups/rules/receipts";
 import { sortByPvc } from "../../../../../../src/backups/commands/cluster/search";
 import type { PlannedPvc } from "../../../../../../src/recovery/commands/recover/pvcFacts";
 import type { Case } from "./pvcRule";

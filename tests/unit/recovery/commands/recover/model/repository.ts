@@ -3,13 +3,13 @@ import {
   findNextGeneration,
   findNextSerial,
   findPresentGeneration,
-} from "../../../../../../src/backups/clients/generations";
+} from "../../../../../../src/backups/rules/generations";
 import {
   pvcPathInSnapshot,
   receiptPath,
   toSnapshotTags,
-} from "../../../../../../src/backups/clients/receipts";
-import type { BackupReceipt, StoredSnapshot } from "../../../../../../src/backups/clients/receipts";
+} from "../../../../../../src/backups/rules/receipts";
+import type { BackupReceipt, StoredSnapshot } from "../../../../../../src/backups/rules/receipts";
 
 /** `killed`: after the data, and before the receipt. */
 export const ENDINGS = ["complete", "incomplete", "killed"] as const;

@@ -1,7 +1,7 @@
 /** Snapshots as a bucket lists them, and the objects of a cluster that has a bucket. */
 import type { InstalledBackups } from "../../../../src/backups/clients/installation";
-import { receiptPath, toSnapshotTags } from "../../../../src/backups/clients/receipts";
-import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
+import { receiptPath, toSnapshotTags } from "../../../../src/backups/rules/receipts";
+import type { StoredSnapshot } from "../../../../src/backups/rules/receipts";
 import { listPersistentVolumes, listPvcs } from "../../../../src/clients/kube/volumes";
 import { VOLUMES, clusterWith } from "../../clients/apps/objects";
 

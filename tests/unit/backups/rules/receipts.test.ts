@@ -3,8 +3,8 @@ import {
   groupByPvc,
   listBackupAttempts,
   toSnapshotTags,
-} from "../../../../src/backups/clients/receipts";
-import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
+} from "../../../../src/backups/rules/receipts";
+import type { StoredSnapshot } from "../../../../src/backups/rules/receipts";
 
 const stored = (id: string, second: number, path: string, fields = {}): StoredSnapshot => ({
   id,

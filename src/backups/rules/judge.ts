@@ -20,8 +20,8 @@ import {
   volumeDataSince,
 } from "./history";
 import type { PvcHistory } from "./history";
-import { needsNoBackup } from "./installation";
-import type { InstalledBackups } from "./installation";
+import { needsNoBackup } from "../clients/installation";
+import type { InstalledBackups } from "../clients/installation";
 import { BACKUP_FAULTS, isSnapshotIncomplete } from "./receipts";
 import type { BackupAttempt, StoredSnapshot } from "./receipts";
 import { followPvcRenames } from "./renames";

@@ -1,13 +1,13 @@
 /** The runs of a namespace, and the backups of renamed PVCs. */
-import { judgePvcBackups } from "../../../../src/backups/clients/judge";
-import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
-import { listBackedUpPvcs } from "../../../../src/backups/clients/renames";
-import { choosePvcSnapshotsToForget } from "../../../../src/backups/clients/retention";
+import { judgePvcBackups } from "../../../../src/backups/rules/judge";
+import type { StoredSnapshot } from "../../../../src/backups/rules/receipts";
+import { listBackedUpPvcs } from "../../../../src/backups/rules/renames";
+import { choosePvcSnapshotsToForget } from "../../../../src/backups/rules/retention";
 import {
   chooseBackupRun,
   describeBackupRuns,
   listBackupRuns,
-} from "../../../../src/backups/clients/runs";
+} from "../../../../src/backups/rules/runs";
 import { retentionSchema } from "../../../../src/backups/contract/backups";
 import { MOVED_FROM } from "../../../../src/backups/contract/pvcBackups";
 import { VOLUMES } from "../../clients/apps/objects";

@@ -4,8 +4,8 @@ import {
   judgePvcBackups,
   judgeClusterBackup,
   judgedFault,
-} from "../../../../src/backups/clients/judge";
-import { BACKUP_FAULTS } from "../../../../src/backups/clients/receipts";
+} from "../../../../src/backups/rules/judge";
+import { BACKUP_FAULTS } from "../../../../src/backups/rules/receipts";
 import {
   PVC_ACCEPTED,
   PVC_DATA_SINCE,

@@ -1,14 +1,14 @@
 /** What a pruning removes. */
 import fc from "fast-check";
 import { DAY_MS } from "../../../../src/base/wait";
-import { choosePvcSnapshot, dividePvcHistory } from "../../../../src/backups/clients/history";
-import { judgePvcBackups } from "../../../../src/backups/clients/judge";
-import { listBackupAttempts } from "../../../../src/backups/clients/receipts";
-import type { StoredSnapshot } from "../../../../src/backups/clients/receipts";
+import { choosePvcSnapshot, dividePvcHistory } from "../../../../src/backups/rules/history";
+import { judgePvcBackups } from "../../../../src/backups/rules/judge";
+import { listBackupAttempts } from "../../../../src/backups/rules/receipts";
+import type { StoredSnapshot } from "../../../../src/backups/rules/receipts";
 import {
   choosePvcSnapshotsToForget,
   chooseClusterSnapshotsToForget,
-} from "../../../../src/backups/clients/retention";
+} from "../../../../src/backups/rules/retention";
 import { retentionSchema } from "../../../../src/backups/contract/backups";
 import {
   PVC_ACCEPTED,

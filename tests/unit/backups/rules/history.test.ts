@@ -1,11 +1,11 @@
 /** Which backup a restore takes. */
-import { findNextGeneration, findNextSerial } from "../../../../src/backups/clients/generations";
+import { findNextGeneration, findNextSerial } from "../../../../src/backups/rules/generations";
 import {
   choosePvcSnapshot,
   dividePvcHistory,
   findUnrestoredSnapshot,
-} from "../../../../src/backups/clients/history";
-import type { PvcSnapshot } from "../../../../src/backups/clients/receipts";
+} from "../../../../src/backups/rules/history";
+import type { PvcSnapshot } from "../../../../src/backups/rules/receipts";
 import { listPersistentVolumes } from "../../../../src/clients/kube/volumes";
 import {
   PVC_DATA_SINCE,
