@@ -20,6 +20,8 @@ export interface MicroVmArgs extends VmInputSources {
   formerHost?: HypervisorHost | undefined;
   /** Name of the site's cluster. */
   cluster?: string | undefined;
+  /** The networks that the pod firewall closes. Default: none. */
+  closedNetworks?: string[] | undefined;
   /** The guest's private SSH host key, in OpenSSH format. Default: the host creates one. */
   guestKey?: pulumi.Input<string> | undefined;
 }
@@ -205,7 +207,7 @@ export class MicroVm extends pulumi.ComponentResource {
   }
 
   private makeVm(dependsOn: Dependencies): MicroVmResource {
-    const { vm, host, machine, cluster, guestKey } = this.args;
+    const { vm, host, machine, cluster, guestKey, closedNetworks } = this.args;
     return new MicroVmResource(
       vm.name,
       {
@@ -218,6 +220,7 @@ export class MicroVm extends pulumi.ComponentResource {
         address: vm.ip,
         hostName: vm.hostName,
         memoryTargetMiB: vm.memoryTargetMiB,
+        closedNetworks,
         member: vm.role === undefined ? undefined : cluster,
         ...(guestKey !== undefined && { guestKey }),
         ...buildVmInputs(this.args),

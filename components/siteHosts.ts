@@ -1,5 +1,6 @@
 /** Registers the hypervisors and the VMs of a `Site`. site.ts describes their order. */
 import { FORGOTTEN_HOST_REMEDY } from "../src/base/remedies";
+import { isWorker } from "../src/contract/names";
 import { requireSystem } from "../src/evaluation/evaluate";
 import type { HypervisorModel, VmModel } from "../src/site/model";
 import { HypervisorHost } from "./hypervisorHost";
@@ -61,7 +62,7 @@ export function registerHosts(
     hosts.set(hypervisor.name, host);
   }
   const releases = gitOps?.seeds.flatMap((seed) => seed.releases.map(({ release }) => release));
-  const closedNetworks = closedPodNetworks(model, releases ?? []);
+  const closed = closedPodNetworks(model, releases ?? []);
   for (const hypervisor of model.hypervisors) {
     const host = hosts.get(hypervisor.name);
     if (host === undefined) continue;
@@ -69,6 +70,7 @@ export function registerHosts(
       const formerHost = hosts.get(vm.movedFrom ?? "");
       const machine = requireSystem(built.machines, vm.name);
       const ofSite = { cluster, operatorKeys: model.operatorKeys, mirrors: model.cluster?.mirrors };
+      const closedNetworks = isWorker(vm.role) && closed.length > 0 ? closed : undefined;
       const args = { vm, hypervisor, host, machine, closedNetworks, ...ofSite };
       const guestKey = Object.hasOwn(guestKeys, vm.name) ? guestKeys[vm.name] : undefined;
       machines.set(vm.name, new MicroVm(vm.name, { ...args, formerHost, guestKey }, options));

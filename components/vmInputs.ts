@@ -18,8 +18,6 @@ export interface VmInputSources {
   operatorKeys?: readonly string[] | undefined;
   /** `cluster.mirrors` of the site, for the preview. */
   mirrors?: Readonly<Record<string, readonly string[]>> | undefined;
-  /** The networks that the pod firewall closes, if the VM is a worker. Default: none. */
-  closedNetworks?: readonly string[] | undefined;
 }
 
 export function buildVmInputs({
@@ -28,15 +26,12 @@ export function buildVmInputs({
   machine,
   operatorKeys,
   mirrors,
-  closedNetworks = [],
 }: VmInputSources): AllKeysStated<Omit<MemberVmInputs, "startTimeoutSeconds">> {
   return {
     runner: machine.runner.outPath,
     bridge: hypervisor.checks.bridge === "off" || vm.card?.network ? undefined : hypervisor.bridge,
     mac: vm.mac,
     card: vm.card,
-    closedNetworks:
-      isWorker(vm.role) && closedNetworks.length > 0 ? [...closedNetworks] : undefined,
     vsockCid: vm.vsockCid,
     addressCheck: hypervisor.checks.address,
     shareSources: vm.shares.map(({ source }) => source),

@@ -10,7 +10,7 @@ const OF_VM: Rules = [
   [/^(vm\.)?shareSources/, "shares"],
   [/^(vm\.)?vhost$/, "tap.vhost"],
   [/^(vm\.)?mirrors/, "cluster.mirrors"],
-  [/^(vm\.)?closedNetworks.*/, "cluster.podFirewall"],
+  [/^closedNetworks.*/, "cluster.podFirewall"],
   [/^imported$/, "import"],
   [/^vm\./, ""],
 ];

@@ -147,6 +147,7 @@ export const memberVmSchema = vmInputsSchema
     address: true,
     hostName: true,
     memoryTargetMiB: true,
+    closedNetworks: true,
     guestKey: true,
     member: true,
   })
@@ -165,7 +166,6 @@ export const VM_INPUTS_WITHOUT_DIFF = [
   "bridge",
   "mac",
   "card",
-  "closedNetworks",
   "vsockCid",
   "addressCheck",
   "shareSources",

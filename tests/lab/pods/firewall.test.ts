@@ -1,6 +1,6 @@
 /** The pod firewall with real pods. The host of kw1 is the device that uses kw1 as its router. */
 import { kubectl } from "../cluster";
-import { expectNoChanges, failing, ok, on, program, until } from "../lab";
+import { bootId, expectNoChanges, failing, ok, on, program, until } from "../lab";
 import { PodSite } from "./podSite";
 
 const site = new PodSite();
@@ -39,4 +39,18 @@ test("status reports a deleted rule, and up or a start of the VM sets it again",
 
   await on("hv1", "systemctl restart microvm@kw1");
   expect(await reachesPod()).toBe(false);
+});
+
+test("the switch opens and closes the pods of a running worker", async () => {
+  const boot = await bootId("kw1");
+  await site.set({ "cluster.podFirewall": false });
+  await ok(program("up", "--yes"));
+  expect(await reachesPod()).toBe(true);
+
+  // The member applies a new system, and must keep the rule.
+  await site.set({ "cluster.mirrors": { "registry.invalid": "https://mirror.invalid" } });
+  await ok(program("up", "--yes"));
+  expect(await reachesPod()).toBe(false);
+  expect(await bootId("kw1")).toBe(boot);
+  await expectNoChanges();
 });

@@ -1,4 +1,5 @@
 /** Parses the facts about VMs in the probe of a host. Pure. */
+import { isCidr } from "../../../contract/ip";
 
 export interface TapDeviceFact {
   name: string;
@@ -237,7 +238,8 @@ function addPodFirewall(vms: Map<string, VmFact>, of: ProbeRows): void {
   for (const [name = "", networks = ""] of of("closed-networks")) {
     const vm = vms.get(name);
     if (vm === undefined) continue;
-    vm.closedNetworks = networks.split(" ");
+    // A damaged line differs from the site, and `up` writes it anew.
+    vm.closedNetworks = networks.split(" ").filter(isCidr);
     vm.closedTaps = of("closed-tap").flatMap(([owner, tap = ""]) => (owner === name ? [tap] : []));
   }
 }

@@ -41,8 +41,9 @@ export async function findVm(context: Context, node: Inputs): Promise<FoundMembe
   refuseOtherOwners(stackOwnership(text, context), `${host}: VM ${name}`);
   const record = parseRecord(text);
   if (record === undefined) return undefined;
-  const target = facts.vms.get(name)?.memoryTargetMiB ?? 0;
-  const wanted = memberVmInputs(node, target > 0 ? target : undefined);
+  const { memoryTargetMiB: target = 0, closedNetworks } = facts.vms.get(name) ?? {};
+  const memoryTargetMiB = target > 0 ? target : undefined;
+  const wanted = memberVmInputs(node, { memoryTargetMiB, closedNetworks });
   const state = wanted && microVmState(facts, wanted, { urn: record.urn });
   if (wanted === undefined || state === undefined) return undefined;
   const own = node.imported ? importedVmInputs(wanted, state) : wanted;

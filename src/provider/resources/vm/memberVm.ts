@@ -4,14 +4,17 @@ import { inputs } from "../../../contract/resources/microVm";
 import type { VmSpec, State } from "./state";
 
 /**
- * The inputs of the member's VM, with the memory target of its `MicroVm`. Undefined if `MicroVm`
- * changes the VM.
+ * The inputs of the member's VM, with what its `MicroVm` has recorded on the host. Undefined if
+ * `MicroVm` changes the VM.
  */
-export function memberVmInputs(member: NodeInputs, memoryTargetMiB?: number): VmSpec | undefined {
+export function memberVmInputs(
+  member: NodeInputs,
+  recorded: Pick<VmSpec, "memoryTargetMiB" | "closedNetworks"> = {},
+): VmSpec | undefined {
   const { host, machineId, name, hostName, address, cluster, closure, vm } = member;
   if (vm === undefined) return undefined;
   const own = { host, machineId, name, hostName, address, toplevel: closure, member: cluster };
-  return inputs.parse({ ...vm, ...own, movedFrom: member.movedFrom, memoryTargetMiB });
+  return inputs.parse({ ...vm, ...own, movedFrom: member.movedFrom, ...recorded });
 }
 
 export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart }: State): VmSpec {
@@ -24,8 +27,7 @@ export function withInstalledSystem(wanted: VmSpec, { runner, toplevel, restart 
  * require a restart.
  */
 export function importedVmInputs(wanted: VmSpec, state: State): VmSpec {
-  const { running, closedNetworks } = state;
-  return { ...withInstalledSystem(wanted, state), running, closedNetworks, bridge: undefined };
+  return { ...withInstalledSystem(wanted, state), running: state.running, bridge: undefined };
 }
 
 /**

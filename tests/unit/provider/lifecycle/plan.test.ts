@@ -93,6 +93,16 @@ describe("MicroVm", () => {
     );
   });
 
+  test.each([{ closedNetworks: ["10.244.0.0/16"] }, { openTaps: ["vm-kw1"] }])(
+    "drift of the pod firewall is a diff: %j",
+    (found) => {
+      const wanted = fc.sample(inputs, 1)[0] ?? fail();
+      const news = toPropertyMap(wanted);
+      const state = { ...news, ...toPropertyMap({ ...asWanted(wanted), ...found }) };
+      expect([...microVm.diff(state, news, news, []).keys()]).toEqual(Object.keys(found));
+    },
+  );
+
   test("without a target, the guest must have all of its memory", () => {
     const { memoryTargetMiB: given, ...wanted } = fc.sample(inputs, 1)[0] ?? fail();
     expect(given).toBeGreaterThan(0);

@@ -1,7 +1,6 @@
 /** The pod firewall is drift that `MicroVm` repairs, also for a member, and never by a restart. */
 import { microVmDrift } from "../../../../../src/provider/resources/microVm";
 import { decideVmEffect, explainVmChange } from "../../../../../src/provider/resources/vm/decision";
-import { importedVmInputs } from "../../../../../src/provider/resources/vm/memberVm";
 import { path, runningVm, siteVm } from "./changedVm";
 
 const PODS = ["10.244.0.0/16"];
@@ -19,8 +18,4 @@ test.each([
   expect(microVmDrift(wanted, state)).toEqual(drift);
   expect(explainVmChange(wanted, state)).toBe(line);
   expect(decideVmEffect(wanted, state).effect).toBe("nothing");
-});
-
-test("an import closes nothing", () => {
-  expect(importedVmInputs(worker(PODS), runningVm()).closedNetworks).toEqual([]);
 });
