@@ -20,6 +20,7 @@ export const SLOW_FILES = [
   "scripts/move",
   "scripts/moveKills",
   "scripts/pciDevices",
+  "scripts/podFirewall",
   "scripts/purgeReplacedVm",
   "scripts/remedies/destroy",
   "scripts/remedies/erase",
