@@ -20,6 +20,7 @@ export const SCENARIOS_IN_CI = [
   // These start no VM.
   "networks/namespaces",
   "pods/firstStart",
+  "pulumi/destroy",
   "pulumi/mistakes",
   "pulumi/sdk",
   "vms/changes",

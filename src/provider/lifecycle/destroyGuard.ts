@@ -2,16 +2,14 @@
  * Refuses a plain `pulumi destroy` of data that the site file keeps, for example with a `protect`
  * that no `up` has applied. A destroy runs no program, so another process reads that file.
  *
- * The engine does not tell a provider which command runs. But its refresh sends the inputs of all
- * resources, and a deletion without a program belongs to a destroy. So each such deletion is judged
- * together with all that the refresh has sent, and the first one refuses. Other providers may have
- * deleted their objects by then, so the refresh itself refuses where /proc shows a destroy.
+ * The refresh of a destroy sends the inputs of all resources. It refuses, before any provider has
+ * deleted anything. That rests on engineCommand.ts, so the deletions are judged too: one without a
+ * program belongs to a destroy, and is judged together with all that the refresh has sent.
  */
 import { z } from "zod";
 import { binModulePath } from "../../base/packageFiles";
 import { readConfirmation } from "../../base/confirmation";
 import { ProviderError } from "../../base/errors";
-import { tryReadFile } from "../../base/files";
 import { runProgram } from "../../base/process";
 import { parseUrn } from "../../base/urn";
 import { revealSecrets } from "../../base/wire";
@@ -24,6 +22,7 @@ import { list } from "../../contract/plural";
 import * as hypervisor from "../../contract/resources/hypervisor";
 import * as volume from "../../contract/resources/volume";
 import { isHostForgotten } from "./closedHosts";
+import { readDestroyArguments } from "./engineCommand";
 import type { Context } from "./resource";
 
 const volumeFields = volume.inputs.pick({ vm: true, name: true, image: true, onDelete: true });
@@ -44,18 +43,6 @@ function findLoss(context: Context, inputs: WireMap): Loss | undefined {
   if (type !== "microvm:index:Hypervisor") return undefined;
   const fields = hostFields.parse(revealSecrets(inputs));
   return fields.erase === undefined ? undefined : fields;
-}
-
-/**
- * The engine's arguments if it runs a destroy. Only they tell its refresh from another one, so
- * without /proc this is always undefined.
- */
-export function readDestroyArguments(): string[] | undefined {
-  const words = tryReadFile(`/proc/${process.ppid}/cmdline`)?.split("\0") ?? [];
-  const isVerb = (word: string, index: number): boolean =>
-    ["destroy", "down", "dn"].includes(word) &&
-    !/^(-[sCm]|--(stack|cwd|message))$/.test(words[index - 1] ?? "");
-  return words.some(isVerb) ? words : undefined;
 }
 
 /** The list that the provider processes of one run share. */
@@ -81,7 +68,7 @@ export class DestroyGuard {
     if (loss === undefined) return;
     this.run.addLoss(JSON.stringify(loss));
     // Our commands have compared their confirmation with the site already.
-    if (readDestroyArguments() && !readConfirmation()) await this.check(context, inputs);
+    if (!readConfirmation() && (await readDestroyArguments())) await this.check(context, inputs);
   }
 
   /** For CheckConfig. With `--run-program`, another process may have made the refresh. */

@@ -21,6 +21,7 @@ import {
 import type { Ended } from "../lab";
 import { RECOVER, loseState } from "../losses";
 import { SiteCopy } from "../site";
+import { WITHOUT_PROC } from "./withoutProc";
 
 const site = new SiteCopy(false, {
   ...clusterSite({ controllers: 1, workers: 0 }),
@@ -138,7 +139,8 @@ const GUARDS: Guard[] = [
     verb: "destroy",
     async arrange() {
       await site.set({ "vms.c1.volumes.var.protect": true });
-      return () => Promise.all([bootId("c1"), caFingerprint("c1")]);
+      const listResources = async (): Promise<string[]> => [...(await state()).keys()].sort();
+      return () => Promise.all([bootId("c1"), caFingerprint("c1"), listResources()]);
     },
     says: /protects c1.var [^]*remove protect/,
     async remedy() {
@@ -164,7 +166,10 @@ const COMMANDS: Command[] = [
     name: "plain Pulumi",
     refused: {
       up: [plain("preview"), plain("up", ...AT_ONCE)],
-      destroy: [plain("destroy", "--preview-only"), plain("destroy", ...AT_ONCE)],
+      destroy: [[], [WITHOUT_PROC]].flatMap((settings) => [
+        [...settings, ...plain("destroy", "--preview-only")],
+        [...settings, ...plain("destroy", ...AT_ONCE)],
+      ]),
     },
     repeated: { up: plain("up", "--yes"), destroy: plain("destroy", ...AT_ONCE) },
   },

@@ -8,7 +8,7 @@ import { ownCommand, ownProjectCommand } from "../../../contract/commands";
 import type { ConfirmedErasure } from "../../../contract/confirmation";
 import type { Inputs, State } from "../../../contract/resources/hypervisor";
 import { eraseTemporaryCluster } from "../../../temporaryClusters/provider";
-import { readDestroyArguments } from "../../lifecycle/destroyGuard";
+import { readDestroyArguments } from "../../lifecycle/engineCommand";
 import type { Context } from "../../lifecycle/resource";
 import { hasOwnTenancy, releaseTenancy } from "./tenancy";
 import { recordedOnDestroy } from "./hostRecords";
@@ -34,8 +34,8 @@ export async function describeErasure(context: Context, wanted: Inputs): Promise
 }
 
 /** The note for a destroy that keeps the data: Pulumi's plan says `delete` of each volume. */
-function describeKeptData({ host, wants, copyOf }: Inputs): string | undefined {
-  const showsPlan = readDestroyArguments()?.includes("--skip-preview") === false;
+async function describeKeptData({ host, wants, copyOf }: Inputs): Promise<string | undefined> {
+  const showsPlan = (await readDestroyArguments())?.includes("--skip-preview") === false;
   if (!showsPlan || copyOf !== undefined || wants.length === 0) return undefined;
   return (
     `${host} keeps the /etc of each VM, and each volume with onDelete: retain, the default. ` +
