@@ -25,6 +25,6 @@ jobs:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 24
           cache: npm
       - run: sudo env "PATH=$PATH" npm run test:soak -- --shard=${{ matrix.shard }}/6

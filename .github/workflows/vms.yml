@@ -17,6 +17,6 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 24
           cache: npm
       - run: sudo env "PATH=$PATH" npm run test:vms

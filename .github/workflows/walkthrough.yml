@@ -24,7 +24,7 @@ jobs:
         run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet /usr/local/.ghcup
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 24
           cache: npm
       # It also opens /dev/kvm to all users.
       - uses: cachix/install-nix-action@v31
@@ -33,7 +33,7 @@ jobs:
           pulumi-version-file: templates/site/.pulumi.version
       - uses: azure/setup-helm@v5
         with:
-          version: v4.2.4
+          version: v4.3.3
       - run: >-
           nix shell nixpkgs#{qemu_kvm,kubectl,fluxcd,age,sops,restic,go}
           --command npm run test:nixos

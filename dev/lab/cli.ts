@@ -14,7 +14,7 @@ import { linkPrograms, writeKubeconfig } from "./stack/kubeconfig";
 import type { Edition } from "./kubernetes/programs";
 import { ensureKeyService, stopKeyService } from "./standIns/keyService";
 import { HOSTS, ensureNetwork, removeNetwork, type LabHost } from "./machines/network";
-import { testNewest } from "./newest/suite";
+import { testNewest, testOldest } from "./otherVersions/suite";
 import { serveObjects } from "./standIns/objectStore";
 import { cacheDirectory, labStack, stackOfLab, stateDirectory } from "./paths";
 import { ensurePlugins } from "./install/plugins";
@@ -188,6 +188,7 @@ const COMMANDS = new Map(
     "test-lab": testLab,
     soak: testSoak,
     newest: testNewest,
+    oldest: testOldest,
     vms: testVms,
     "real-k0s": testRealK0s,
   }),

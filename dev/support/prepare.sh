@@ -3,9 +3,9 @@
 # Sourced by tools/run and lab/run in the checkout, with the cache's directory in `cache`.
 : "${cache:?}"
 
-NODE_MAJOR=22
-# The version to install where the machine's Node is older than that.
-NODE_VERSION=22.23.3
+# The versions of dev/lab/versions.ts.
+NODE_VERSION=24.24.0
+OLDEST_NODE_VERSION=22.23.3
 
 # with_progress TITLE COMMAND...: runs a silent command, and prints a line every 10 s meanwhile.
 with_progress() {
@@ -38,16 +38,21 @@ unlock() {
   exec 9>&-
 }
 
-# Puts Node on PATH, in front of an older one. Everything that the lab starts finds it there: jest,
-# Pulumi's language host, the provider plugin.
+# Puts Node on PATH, in front of an older major version, and for `test:oldest` of any other.
+# Everything that the lab starts finds it there: jest, Pulumi's language host, the provider plugin.
 ensure_node() {
   major=$(node -p 'process.versions.node.split(".")[0]' 2>/dev/null) || major=0
-  [ "$major" -lt "$NODE_MAJOR" ] || return 0
+  if [ "${PULUMI_MICROVM_LAB_OLDEST:-}" = 1 ]; then
+    NODE_VERSION=$OLDEST_NODE_VERSION
+    [ "$major" -ne "${NODE_VERSION%%.*}" ] || return 0
+  else
+    [ "$major" -lt "${NODE_VERSION%%.*}" ] || return 0
+  fi
   case "$(uname -s)-$(uname -m)" in
     Linux-x86_64) platform=linux-x64 ;;
     Linux-aarch64) platform=linux-arm64 ;;
     *)
-      echo "lab: Node $NODE_MAJOR or newer is required: https://nodejs.org/en/download" >&2
+      echo "lab: Node ${NODE_VERSION%%.*} or newer is required: https://nodejs.org/en/download" >&2
       exit 1
       ;;
   esac

@@ -2,6 +2,7 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
+import { LAB_VERSIONS, OLDEST_VERSIONS } from "../../dev/lab/versions";
 import { MIN_NODE_MAJOR } from "../../src/base/version";
 import { requireNodeJsVersion } from "../../components/project/nodeVersion";
 import { checkout } from "../../dev/lab/paths";
@@ -67,24 +68,46 @@ test("the tests have the oldest supported SDK, and a newer one", () => {
 
 test("the program requires the Node that the package asks for", () => {
   expect(ours.engines.node).toBe(`>=${MIN_NODE_MAJOR}`);
-  expect(read("dev", "support", "prepare.sh")).toContain(`\nNODE_MAJOR=${MIN_NODE_MAJOR}\n`);
   expect(() => requireNodeJsVersion(`${MIN_NODE_MAJOR}.0.0`)).not.toThrow();
   expect(() => requireNodeJsVersion("20.20.2")).toThrow("Node 20.20.2 is too old; install Node");
 });
 
-test("the workflows and the types are those of that Node", () => {
+test("the types and the template's workflows have that Node, and ours that of the lab", () => {
   expect(ours.devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${MIN_NODE_MAJOR}\\.`));
-  const versions = [".github", "templates/site/.github", "templates/site/.gitea"]
-    .map((forge) => join(forge, "workflows"))
-    .flatMap((folder) => readdirSync(join(checkout, folder)).map((file) => read(folder, file)))
-    .flatMap((text) => [...text.matchAll(/node-version: (\S+)/g)].map(([, version]) => version));
-  expect([...new Set(versions)]).toEqual([String(MIN_NODE_MAJOR)]);
+  const versionsIn = (...forges: string[]): Set<number> =>
+    new Set(
+      forges
+        .map((forge) => join(forge, "workflows"))
+        .flatMap((folder) => readdirSync(join(checkout, folder)).map((file) => read(folder, file)))
+        .flatMap((text) => [...text.matchAll(/node-version: (\S+)/g)])
+        .map(([, version]) => Number(version)),
+    );
+  const inTemplate = versionsIn("templates/site/.github", "templates/site/.gitea");
+  expect(inTemplate).toEqual(new Set([MIN_NODE_MAJOR]));
+  expect(versionsIn(".github")).toEqual(new Set([parseInt(LAB_VERSIONS.node)]));
+});
+
+test("the oldest versions of the tests are those that the package and the template ask for", () => {
+  expect(parseInt(OLDEST_VERSIONS.node)).toBe(MIN_NODE_MAJOR);
+  expect(ours.peerDependencies["@pulumi/pulumi"]).toBe(`^${OLDEST_VERSIONS.pulumi}`);
+  const workflow = read("templates", "site", ".github", "workflows", "apply.yml");
+  expect(workflow).toContain(`version: v${OLDEST_VERSIONS.helm}\n`);
+});
+
+test.each([
+  ["programs", OLDEST_VERSIONS],
+  ["currentPrograms", LAB_VERSIONS],
+])("the Go module %s builds the versions that the lab states", (module, versions) => {
+  const text = read("dev", "lab", module, "go.mod");
+  expect(text).toContain(`github.com/pulumi/pulumi/pkg/v3 v${versions.pulumi}\n`);
+  expect(text).toContain(`helm.sh/helm/v4 v${versions.helm}\n`);
+  // Flux 2.N has kustomize-controller 1.N.
+  expect(text).toContain(`fluxcd/kustomize-controller v1.${versions.flux.split(".")[1] ?? ""}.`);
+  if ("restic" in versions) expect(text).toContain(`restic/restic v${versions.restic}\n`);
 });
 
 test.each([
   ["templates/site/.pulumi.version", "@pulumi/pulumi", "VERSION\n"],
-  ["dev/lab/versions.ts", "@pulumi/pulumi", '"VERSION"'],
-  ["dev/lab/programs/go.mod", "@pulumi/pulumi", "github.com/pulumi/pulumi/pkg/v3 vVERSION\n"],
   ["dev/lab/install/plugins.ts", "@pulumi/kubernetes", '"VERSION"'],
   ["dev/lab/plugins/kubernetes/provider.ts", "@pulumi/kubernetes", '"VERSION"'],
 ])("%s has the version of %s", (file, name, text) => {

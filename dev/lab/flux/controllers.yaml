@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
 ---
 # All controllers may do everything. In `flux install` this is true of the two that apply.
 apiVersion: rbac.authorization.k8s.io/v1
@@ -17,7 +17,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: ClusterRole
@@ -35,7 +35,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: source-controller
     control-plane: controller
 spec:
@@ -52,7 +52,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: source-controller
 ---
 apiVersion: apps/v1
@@ -63,7 +63,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: source-controller
     control-plane: controller
 spec:
@@ -113,7 +113,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: kustomize-controller
 ---
 apiVersion: apps/v1
@@ -124,7 +124,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: kustomize-controller
     control-plane: controller
 spec:
@@ -169,7 +169,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: helm-controller
 ---
 apiVersion: apps/v1
@@ -180,7 +180,7 @@ metadata:
   labels:
     app.kubernetes.io/instance: flux-system
     app.kubernetes.io/part-of: flux
-    app.kubernetes.io/version: v2.9.0
+    app.kubernetes.io/version: v2.10.3
     app.kubernetes.io/component: helm-controller
     control-plane: controller
 spec:

@@ -1,6 +1,6 @@
 /**
  * The Pulumi engine and its language host. Uses the programs on PATH, or the programs from the
- * official installer, or else builds them from their Go modules. The built version is older,
+ * official installer, or else builds them from their Go modules. The built host is older,
  * because later versions are not published as Go modules.
  */
 import {
@@ -15,12 +15,12 @@ import {
 import { delimiter, join } from "node:path";
 import { hashOf, makeOnce } from "../../support/cache";
 import { isOnPath, run } from "../../support/command";
-import { goBuild } from "./goModule";
+import { goBuild, goEnvironment } from "./goModule";
 import { cacheDirectory, labSource } from "../paths";
-import { LAB_VERSIONS } from "../versions";
+import { RUN_VERSIONS, isOldestRun } from "../versions";
 import { say, step } from "../../support/progress";
 
-const VERSION = LAB_VERSIONS.pulumi;
+const VERSION = RUN_VERSIONS.pulumi;
 const LANGUAGE_HOST_VERSION = "3.68.0";
 const INSTALLER = "https://get.pulumi.com/";
 const INSTALLER_TIMEOUT_MS = 15_000;
@@ -31,7 +31,7 @@ const VERSION_VARIABLE = `${SDK_MODULE}/go/common/version.Version`;
 const modules = {
   cli: {
     version: VERSION,
-    module: "programs",
+    module: RUN_VERSIONS.module,
     package: `${ENGINE_MODULE}/cmd/pulumi`,
     binary: "pulumi",
     duration: "5 minutes on 2 cores",
@@ -70,15 +70,19 @@ const installedDirectory = join(cacheDirectory, "engine", `installer-${VERSION}`
 const builtPair = (): string =>
   join(cacheDirectory, "engine", hashOf(builtDirectory("cli"), builtDirectory("language-nodejs")));
 
+/** The engine on PATH can have any version. */
+const isTakenFromPath = (program: string): boolean => !isOldestRun && isOnPath(program);
+
 /** The directories of the parts of the engine that are not on PATH. */
 function enginePath(): string[] {
-  if (isOnPath("pulumi") && isOnPath("pulumi-language-nodejs")) return [];
-  if (isOnPath("pulumi")) return [builtDirectory("language-nodejs")].filter(existsSync);
+  if (isTakenFromPath("pulumi") && isTakenFromPath("pulumi-language-nodejs")) return [];
+  if (isTakenFromPath("pulumi")) return [builtDirectory("language-nodejs")].filter(existsSync);
   return [join(installedDirectory, "bin"), builtPair()].filter(existsSync);
 }
 
 const has = (program: string): boolean =>
-  isOnPath(program) || enginePath().some((directory) => existsSync(join(directory, program)));
+  isTakenFromPath(program) ||
+  enginePath().some((directory) => existsSync(join(directory, program)));
 
 /** Whether there is an engine, or a way to install one. */
 export async function engineIsPossible(): Promise<boolean> {
@@ -188,7 +192,7 @@ function buildVersion(version: string, directory: string): Promise<void> {
       copyFileSync(join(moduleDirectory("cli"), file), join(directory, file));
     }
     const required = [ENGINE_MODULE, SDK_MODULE].map((one) => `-require=${one}@${version}`);
-    const options = { cwd: directory, timeoutSeconds: 900 };
+    const options = { cwd: directory, env: goEnvironment(), timeoutSeconds: 900 };
     await run(["go", "mod", "edit", ...required], options);
     await run(["go", "list", "-mod=mod", "-deps", source], options);
     const linked = { [VERSION_VARIABLE]: version };

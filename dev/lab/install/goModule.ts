@@ -39,8 +39,6 @@ export interface BuildOptions {
   linked?: Readonly<Record<string, string>>;
   /** With build tags the program is built with C. */
   tags?: readonly string[];
-  /** Patterns of packages that are optimized in addition to the usual ones. */
-  optimized?: readonly string[];
   /** Gets the name of each package that is compiled. */
   onPackage?: (name: string) => void;
 }
@@ -73,6 +71,12 @@ const OPTIMIZED = [
   "github.com/pulumi/pulumi/sdk/v3/go/common/...",
   "github.com/pulumi/pulumi/pkg/v3/engine/...",
   "github.com/pulumi/pulumi/pkg/v3/resource/...",
+  // The path of a file through restic, which the benchmark measures.
+  "github.com/restic/...",
+  "github.com/klauspost/...",
+  "github.com/minio/...",
+  "github.com/cespare/...",
+  "github.com/zeebo/...",
 ];
 
 const optimize = (pattern: string): string => `-gcflags=${pattern}=-dwarf=false`;
@@ -85,7 +89,12 @@ export const COMPILER_FLAGS: readonly string[] = [
   "-trimpath",
   "-gcflags=all=-dwarf=false -N -l",
   ...OPTIMIZED.map(optimize),
+  // Google's storage client then lacks 130 packages that it uses only in Google's cloud.
+  "-tags=disable_grpc_modules",
 ];
+
+/** The environment of `go`. A module can require a newer Go than the machine has. */
+export const goEnvironment = (): NodeJS.ProcessEnv => ({ ...process.env, GOTOOLCHAIN: "auto" });
 
 /**
  * Makes the compiler collect less garbage. Go runs one compiler for each processor, so each gets a
@@ -111,20 +120,17 @@ export async function goBuild(
       `cannot build ${output}: there is no Go on PATH. See https://go.dev/doc/install`,
     );
   }
-  const { linked = {}, tags, optimized = [], onPackage } = options;
+  const { linked = {}, tags, onPackage } = options;
   const set = Object.entries(linked).map(([variable, text]) => ` -X ${variable}=${text}`);
   const flags = ["-v", ...COMPILER_FLAGS, "-buildvcs=false", "-ldflags", `-s -w${set.join("")}`];
-  flags.push(...optimized.map(optimize));
   if (tags !== undefined) flags.push("-tags", tags.join(" "));
   const command = ["go", "build", ...flags, "-o", output, name];
   const result = await attemptGo(command, {
     cwd: module,
     env: {
-      ...process.env,
+      ...goEnvironment(),
       ...RARE_COLLECTIONS,
       CGO_ENABLED: tags === undefined ? "0" : "1",
-      // A module can require a newer Go than the machine has.
-      GOTOOLCHAIN: "auto",
     },
     timeoutSeconds: TIMEOUT_SECONDS,
     onStderr: (text) => {

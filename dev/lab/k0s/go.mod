@@ -4,6 +4,9 @@ module pulumi-microvm/lab/k0s
 
 go 1.25.0
 
+// That of currentPrograms, so that the standard library is compiled once.
+toolchain go1.27.0
+
 require (
 	go.etcd.io/bbolt v1.4.3
 	go.yaml.in/yaml/v3 v3.0.5

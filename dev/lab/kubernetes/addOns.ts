@@ -2,7 +2,7 @@
  * Programs that run in pods of the lab's cluster for real: Flux's controllers and Gitea. Only their
  * users wait for them.
  */
-import { LAB_VERSIONS } from "../versions";
+import { RUN_VERSIONS } from "../versions";
 import type { Source } from "./programs";
 
 /** The version that is downloaded or built. PATH and conda-forge may have an older one. */
@@ -17,7 +17,7 @@ const CONTROLLERS = ["source-controller", "kustomize-controller", "helm-controll
  */
 export const FLUX: Source = {
   name: "flux",
-  version: LAB_VERSIONS.flux,
+  version: RUN_VERSIONS.flux,
   programs: [...CONTROLLERS, "sops"],
   versionOf: (program) => [program, "--help"],
   packages: [
@@ -25,6 +25,7 @@ export const FLUX: Source = {
     "github.com/getsops/sops/v3/cmd/sops",
   ],
   linked: {},
+  module: RUN_VERSIONS.module,
   assets: Object.fromEntries(
     CONTROLLERS.map((program) => [
       `crds/${program}`,
@@ -34,18 +35,20 @@ export const FLUX: Source = {
   minutes: 6,
 };
 
-const FLUX_CLI_VERSION = "2.8.8";
 const fluxFile = (ending: string): string =>
-  `https://github.com/fluxcd/flux2/releases/download/v${FLUX_CLI_VERSION}/` +
-  `flux_${FLUX_CLI_VERSION}_${ending}`;
+  `https://github.com/fluxcd/flux2/releases/download/v${FLUX.version}/` +
+  `flux_${FLUX.version}_${ending}`;
 
-/** For `init --gitops`. It cannot be built: its Go module lacks the manifests that it embeds. */
+/**
+ * For `init --gitops`. It cannot be built: its Go module lacks the manifests that it embeds. PATH
+ * and conda-forge may have an older one.
+ */
 export const FLUX_CLI: Source = {
   name: "flux-cli",
-  version: FLUX_CLI_VERSION,
+  version: FLUX.version,
   programs: ["flux"],
   versionOf: (program) => [program, "--version"],
-  accepted: /^flux version v?2\.[89]\./,
+  accepted: /^flux version v?2\.(8|9|10)\./,
   packages: [],
   linked: {},
   minutes: 0,
@@ -55,7 +58,7 @@ export const FLUX_CLI: Source = {
     sumsUrl: fluxFile("checksums.txt"),
     root: "",
   },
-  condaPackage: "flux>=2.8,<2.10",
+  condaPackage: `flux>=2.8,<=${FLUX.version}`,
 };
 
 const giteaAsset = (directory: string): [string, { module: string; directory: string }] => [
@@ -72,7 +75,7 @@ export const GITEA_SOURCE: Source = {
   accepted: /^gitea version 1\.2[56]\./i,
   packages: ["code.gitea.io/gitea"],
   linked: { "main.Version": GITEA },
-  hasOwnModule: true,
+  module: "kubernetes/gitea",
   tags: ["sqlite", "sqlite_unlock_notify"],
   assets: Object.fromEntries(["options", "templates"].map(giteaAsset)),
   minutes: 12,
@@ -104,7 +107,7 @@ export const CILIUM: Source = {
   versionOf: (program) => [program, "--version"],
   packages: Object.values(CILIUM_PROGRAMS).map((name) => `${CILIUM_MODULE}/${name}`),
   linked: { [`${CILIUM_MODULE}/pkg/version.ciliumVersion`]: CILIUM_VERSION },
-  hasOwnModule: true,
+  module: "kubernetes/cilium",
   assets: {
     bpf: ofCilium("bpf"),
     chart: ofCilium("install/kubernetes/cilium"),

@@ -4,22 +4,18 @@ import { join } from "node:path";
 import { makeOnce } from "../../support/cache";
 import { kubernetesDirectory, makeSource, sourceDirectory } from "./ensure";
 import { LAB_VERSIONS } from "../versions";
-import type { Source } from "./programs";
+import { sameMinor, type Source } from "./programs";
 
 const RESTIC: Source = {
   name: "restic",
   version: LAB_VERSIONS.restic,
   programs: ["restic"],
   versionOf: (program) => [program, "version"],
-  accepted: /^restic 0\.20\./,
+  accepted: sameMinor("restic ", LAB_VERSIONS.restic),
   packages: ["github.com/restic/restic/cmd/restic"],
   linked: {},
-  hasOwnModule: true,
-  // The benchmark measures them.
-  optimized: ["restic", "klauspost", "minio", "cespare", "zeebo"].map(
-    (owner) => `github.com/${owner}/...`,
-  ),
-  minutes: 2,
+  module: "currentPrograms",
+  minutes: 1,
 };
 
 /** A directory with `restic`. */

@@ -2,19 +2,18 @@
 import { mkdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { run } from "../../support/command";
-import { goBuild } from "../install/goModule";
+import { goBuild, goEnvironment } from "../install/goModule";
 import { step } from "../../support/progress";
 import { moduleDirectory, type Source } from "./programs";
 
 /** Builds the programs of a source into a new directory. */
 export async function buildSource(source: Source, directory: string): Promise<void> {
-  const { programs, packages, linked, tags, optimized = [], version, minutes } = source;
+  const { programs, packages, linked, tags, version, minutes } = source;
   if (packages.length === 0) throw new Error(`put ${programs.join(", ")} ${version} on PATH`);
   mkdirSync(directory, { recursive: true });
   const compiled = new Set<string>();
   const options = {
     linked,
-    optimized,
     ...(tags === undefined ? {} : { tags }),
     onPackage: (name: string) => compiled.add(name),
   };
@@ -38,6 +37,7 @@ async function copyAssets(source: Source, directory: string): Promise<void> {
     const target = join(directory, place);
     const module = await run(["go", "list", "-m", "-f", "{{.Dir}}", asset.module], {
       cwd: moduleDirectory(source),
+      env: goEnvironment(),
     });
     mkdirSync(dirname(target), { recursive: true });
     await run(["cp", "-r", join(module.trim(), asset.directory), target]);

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { hashOf, hashOfFiles, makeOnce } from "../../support/cache";
 import { isOnPath, run } from "../../support/command";
 import { cacheDirectory, labSource } from "../paths";
+import { RUN_VERSIONS } from "../versions";
 import { goBuild } from "../install/goModule";
 import { say, step } from "../../support/progress";
 import { buildSource } from "./build";
@@ -16,7 +17,7 @@ import { copyFromCondaForge } from "./condaForge";
 import { copyFromDebian } from "./debianPackage";
 import { UnavailableError, download, isPublished } from "./download";
 import { copyFromPath } from "./onPath";
-import { EDITIONS, KUBERNETES_SOURCE, moduleDirectory, programsModule } from "./programs";
+import { EDITIONS, KUBERNETES_SOURCE, moduleDirectory } from "./programs";
 import type { Edition, Source } from "./programs";
 
 /** Guests mount this directory, so programs that are built later appear in them. */
@@ -71,8 +72,9 @@ export function ensureK0s(edition: Edition = "required"): Promise<string> {
     linkAll(programs, await ensureKubernetes(edition), partial);
     await step("building the lab's k0s", () => buildK0s(partial));
     await step("building age", async () => {
+      const module = join(labSource, RUN_VERSIONS.module);
       for (const name of AGE_PROGRAMS) {
-        await goBuild(programsModule, `filippo.io/age/cmd/${name}`, join(partial, name));
+        await goBuild(module, `filippo.io/age/cmd/${name}`, join(partial, name));
       }
     });
   });

@@ -1,7 +1,7 @@
 /** The programs of a cluster in the lab: which ones, in which version, and where from. */
 import { join } from "node:path";
 import { labSource } from "../paths";
-import { LAB_VERSIONS } from "../versions";
+import { RUN_VERSIONS, minorVersionOf } from "../versions";
 
 /** Programs that come together, from one release or one Go module. */
 export interface Source {
@@ -17,10 +17,8 @@ export interface Source {
   linked: Readonly<Record<string, string>>;
   /** Build tags. With them the programs are built with C. */
   tags?: readonly string[];
-  /** Patterns of Go packages that are optimized in addition to the usual ones. */
-  optimized?: readonly string[];
-  /** Its go.mod is in lab/kubernetes/NAME. Default: it is part of `programsModule`. */
-  hasOwnModule?: true;
+  /** The directory below lab/ with its go.mod. Default: `programs`, which has Kubernetes. */
+  module?: string;
   /** Files that the programs or their users require: place in the result -> where they are. */
   assets?: Readonly<Record<string, { module: string; directory: string }>>;
   /** Of processor time. */
@@ -43,10 +41,14 @@ export type Release =
       root?: string;
     };
 
+/** Matches a text that begins with `start` and a version with the same minor number. */
+export const sameMinor = (start: string, version: string): RegExp =>
+  new RegExp(`^${start}${minorVersionOf(version).replace(".", "\\.")}\\.`);
+
 const KUBERNETES = "1.36.3";
 const ETCD = "3.6.14";
 const KWOK = "0.8.0";
-const HELM = LAB_VERSIONS.helm;
+const HELM = RUN_VERSIONS.helm;
 
 const kubernetesUrl = (program: string): string =>
   `https://dl.k8s.io/v${KUBERNETES}/bin/linux/amd64/${program}`;
@@ -105,6 +107,8 @@ export const SOURCES: readonly Source[] = [
     accepted: /^kwok version v0\.8\./,
     packages: ["sigs.k8s.io/kwok/cmd/kwok"],
     linked: {},
+    // A first start does not build Kubernetes, so it has only the libraries of this module.
+    module: RUN_VERSIONS.module,
     // Its releases have no checksums. Go checks the module.
     minutes: 3,
   },
@@ -113,9 +117,10 @@ export const SOURCES: readonly Source[] = [
     version: HELM,
     programs: ["helm"],
     versionOf: (program) => [program, "version", "--short"],
-    accepted: /^v4\.2\./,
+    accepted: sameMinor("v", HELM),
     packages: ["helm.sh/helm/v4/cmd/helm"],
     linked: { "helm.sh/helm/v4/internal/version.version": `v${HELM}` },
+    module: RUN_VERSIONS.module,
     minutes: 3,
     release: {
       kind: "archive",
@@ -123,7 +128,7 @@ export const SOURCES: readonly Source[] = [
       sumsUrl: `${helmArchive}.sha256sum`,
       root: "linux-amd64",
     },
-    condaPackage: "kubernetes-helm=4.2",
+    condaPackage: `kubernetes-helm=${minorVersionOf(HELM)}`,
   },
 ];
 
@@ -179,11 +184,5 @@ export const KUBELETS: Readonly<Record<Edition, Source>> = {
   older: fromConda("kubernetes-node", ["kubelet"]),
 };
 
-/**
- * The Go module of most programs. With the same versions of the modules that they share,
- * the compiler works on those once.
- */
-export const programsModule = join(labSource, "programs");
-
 export const moduleDirectory = (source: Source): string =>
-  source.hasOwnModule ? join(labSource, "kubernetes", source.name) : programsModule;
+  join(labSource, source.module ?? "programs");

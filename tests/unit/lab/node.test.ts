@@ -13,14 +13,12 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { z } from "zod";
 import { checkout } from "../../../dev/lab/paths";
-import { LAB_VERSIONS } from "../../../dev/lab/versions";
+import { LAB_VERSIONS, OLDEST_VERSIONS } from "../../../dev/lab/versions";
 
 const prepare = join(checkout, "dev", "support", "prepare.sh");
-const text = readFileSync(prepare, "utf8");
-const MAJOR = /^NODE_MAJOR=(\d+)$/m.exec(text)?.[1] ?? "";
-const VERSION = /^NODE_VERSION=(\S+)$/m.exec(text)?.[1] ?? "";
+const VERSION = LAB_VERSIONS.node;
+const [MAJOR = ""] = VERSION.split(".");
 
 let root: string;
 const at = (...names: string[]): string => join(root, ...names);
@@ -54,9 +52,9 @@ chmod 0755 "$made/node"`,
 }
 
 /** The version of node on PATH after `ensure_node`, or its error. */
-function ensured(): Promise<string> {
+function ensured(variables: Record<string, string> = {}): Promise<string> {
   const script = `set -eu; cache=$1; . ${prepare}; ensure_node; node --version`;
-  const env = { PATH: `${at("bin")}:/usr/bin:/bin`, HOME: root };
+  const env = { PATH: `${at("bin")}:/usr/bin:/bin`, HOME: root, ...variables };
   return new Promise((done) => {
     execFile("sh", ["-c", script, "sh", at("cache")], { env }, (error, stdout, stderr) =>
       done(error === null ? stdout.trim() : `failed: ${stderr}`),
@@ -92,6 +90,15 @@ test("an older Node is replaced by one in the cache, which is installed once", a
   expect(await ensured()).toBe(`v${VERSION}`);
   expect(await ensured()).toBe(`v${VERSION}`);
   expect(installs()).toBe(1);
+  expect(cached()).toEqual([expect.stringContaining(`${VERSION}-linux-`)]);
+});
+
+test("the run with the oldest versions replaces a newer Node", async () => {
+  const { node: oldest } = OLDEST_VERSIONS;
+  stub("node", nodeOf(VERSION));
+  stubNpm(nodeOf(oldest));
+  expect(await ensured({ PULUMI_MICROVM_LAB_OLDEST: "1" })).toBe(`v${oldest}`);
+  expect(cached()).toEqual([expect.stringContaining(`${oldest}-linux-`)]);
 });
 
 test("two runs at once do not interfere", async () => {
@@ -116,19 +123,3 @@ test.each([
     expect(installs()).toBe(2);
   },
 );
-
-test("package.json and the types have the same version", () => {
-  const { engines, devDependencies } = z
-    .object({
-      engines: z.object({ node: z.string() }),
-      devDependencies: z.record(z.string(), z.string()),
-    })
-    .parse(JSON.parse(readFileSync(join(checkout, "package.json"), "utf8")));
-  expect(VERSION.split(".")[0]).toBe(MAJOR);
-  expect(engines.node).toBe(`>=${MAJOR}`);
-  expect(devDependencies["@types/node"]).toMatch(new RegExp(`^\\^${MAJOR}\\.`));
-});
-
-test("it installs the lab's version", () => {
-  expect(VERSION).toBe(LAB_VERSIONS.node);
-});

@@ -3,7 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
 import { checkout } from "../../paths";
-import { LAB_VERSIONS } from "../../versions";
+import { LAB_VERSIONS, UNAVAILABLE_VERSIONS } from "../../versions";
 import { same, type Report } from "../report";
 import { entry } from "./facts";
 import { directoriesOf, evaluate, type Inputs } from "./real";
@@ -36,8 +36,9 @@ export async function checkTools(report: Report, inputs: Inputs): Promise<void> 
       same(missing, [], `packages that ${platform} lacks`);
     }
   });
+  const expected = { ...LAB_VERSIONS, ...UNAVAILABLE_VERSIONS };
   await report.check(`the lab has the minor versions of NixOS ${release}`, () =>
-    same(driftBetween(LAB_VERSIONS, versions), [], "versions to change in dev/lab/versions.ts"),
+    same(driftBetween(expected, versions), [], "versions to change in dev/lab/versions.ts"),
   );
 }
 

@@ -3,6 +3,9 @@ module pulumi-microvm/lab/engine/language-nodejs
 
 go 1.25
 
+// That of currentPrograms, so that the standard library is compiled once.
+toolchain go1.27.0
+
 tool github.com/pulumi/pulumi/sdk/v3/nodejs/cmd/pulumi-language-nodejs
 
 require (

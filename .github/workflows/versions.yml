@@ -1,5 +1,5 @@
-# The first day of a user, with the newest Node, npm, OpenSSH, Git, Nix, Helm and Pulumi SDK.
-name: newest
+# The first day of a user, with the newest tools, and with the oldest that we support.
+name: versions
 
 on:
   schedule:
@@ -10,16 +10,20 @@ permissions:
   contents: read
 
 jobs:
-  newest:
+  test:
+    strategy:
+      fail-fast: false
+      matrix:
+        versions: [newest, oldest]
     runs-on: ubuntu-latest
     timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v6
         with:
-          node-version: 22
+          node-version: 24
           cache: npm
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      - run: sudo env "PATH=$PATH" npm run test:newest
+      - run: sudo env "PATH=$PATH" npm run "test:${{ matrix.versions }}"
