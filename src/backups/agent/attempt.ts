@@ -125,7 +125,7 @@ async function openPart(worker: Worker, part: Part): Promise<OpenPart> {
   const { settings, volume } = part;
   const place = await clearViewPlace(worker, volume);
   return {
-    ...(await openVolumeDirectory(worker, volume)),
+    ...(await openVolumeDirectory(worker, volume, "read")),
     part,
     place,
     excludes: settings.excludes,

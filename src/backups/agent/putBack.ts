@@ -53,7 +53,7 @@ export async function putBackIntoPvc(
   const isShared = localVolumePath(volume) !== undefined;
   // The lock keeps the stage out of the backups.
   return withWorkerLock(worker, volume.metadata.name, async () => {
-    const { directory, signal, close } = await openVolumeDirectory(worker, volume);
+    const { directory, signal, close } = await openVolumeDirectory(worker, volume, "write");
     const own = { ...worker, signal, restic: worker.restic.until(signal) };
     return putBackPath(own, { ...request, title, directory, isShared })
       .finally(() => signal.throwIfAborted())

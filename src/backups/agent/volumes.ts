@@ -1,8 +1,10 @@
 /** Finds the files of a volume on this worker. */
 import { existsSync, readFileSync } from "node:fs";
+import { z } from "zod";
 import { ProviderError } from "../../base/errors";
 import { PollAgain, poll, within } from "../../base/wait";
 import { buildHolderSpec } from "../clients/holder";
+import type { KubeObject } from "../../clients/kube/objectClient";
 import { podApiPath, podsApiPath } from "../../clients/kube/podPaths";
 import { getPvc, localVolumePath, mountedPvcs } from "../../clients/kube/volumes";
 import type { PersistentVolume } from "../../clients/kube/volumes";
@@ -10,29 +12,51 @@ import { HOLDER_LABEL } from "../contract/backups";
 import { ifWorkerLockIsFree } from "./lock";
 import type { Worker } from "./worker";
 
+type Mounter = Pick<Worker, "objects" | "node" | "signal">;
+
 const MOUNT_SECONDS = 300;
 const WATCH_MS = 250;
 
-const listMounts = (): string[] =>
+/** A kubelet mounts a volume read-only for a pod that asks for that. */
+export type VolumeAccess = "read" | "write";
+
+const listMounts = (access: VolumeAccess = "read"): string[] =>
   readFileSync("/proc/self/mounts", "utf8")
     .split("\n")
-    .map((line) => line.split(" ")[1] ?? "");
+    .map((line) => line.split(" "))
+    .filter(([, , , options = ""]) => access === "read" || options.split(",").includes("rw"))
+    .map(([, place = ""]) => place);
 
 /** Where the kubelet has mounted a volume of the network. `pod`: the UID. Default: any pod. */
-function findMount({ metadata }: PersistentVolume, pod?: string): string | undefined {
-  return listMounts().find((place) => {
+function findMount(
+  { metadata }: PersistentVolume,
+  access: VolumeAccess,
+  pod?: string,
+): string | undefined {
+  return listMounts(access).find((place) => {
     const [, uid, name] =
       /\/kubelet\/pods\/([^/]+)\/volumes\/[^/]+\/([^/]+)(\/mount)?$/.exec(place) ?? [];
     return name === metadata.name && uid === (pod ?? uid);
   });
 }
 
+const refusal = z.object({ phase: z.literal("Failed"), message: z.string() });
+
+/** A kubelet refuses a pod if its node lacks room for the requests, or is short of disk space. */
+async function requireAdmitted({ objects, node }: Mounter, holder: KubeObject): Promise<void> {
+  const { data } = refusal.safeParse((await objects.get(podApiPath(holder)))?.status);
+  if (data === undefined) return;
+  const what = `${node} has refused the pod that mounts the volume: ${data.message}`;
+  throw new ProviderError("operation", what);
+}
+
 /** The directory of a volume. Waits until the kubelet has mounted one of the network. */
 export function awaitVolumeDirectory(
-  { node, signal }: Worker,
+  worker: Mounter,
   volume: PersistentVolume,
-  pod?: string,
+  holder?: KubeObject,
 ): Promise<string> {
+  const { node, signal } = worker;
   const { name } = volume.metadata;
   const local = localVolumePath(volume);
   if (local !== undefined && !existsSync(local)) {
@@ -40,7 +64,11 @@ export function awaitVolumeDirectory(
   }
   const late = new ProviderError("deadline", `${node} has not mounted the volume ${name} in time`);
   const pace = { ...within({ deadline: 0, signal }, MOUNT_SECONDS), name, pauseMs: 250 };
-  return poll(pace, () => Promise.resolve(local ?? findMount(volume, pod) ?? new PollAgain(late)));
+  return poll(pace, async () => {
+    const directory = local ?? findMount(volume, "read", holder?.metadata.uid);
+    if (directory === undefined && holder !== undefined) await requireAdmitted(worker, holder);
+    return directory ?? new PollAgain(late);
+  });
 }
 
 export interface OpenVolume {
@@ -50,16 +78,18 @@ export interface OpenVolume {
   close: () => Promise<unknown>;
 }
 
-/** If no pod has the volume mounted, a holder does that until it is closed. */
+/** If no pod has the volume mounted with this access, a holder does that until it is closed. */
 export async function openVolumeDirectory(
-  worker: Worker,
+  worker: Mounter,
   volume: PersistentVolume,
+  access: VolumeAccess,
 ): Promise<OpenVolume> {
   const { objects, node } = worker;
   const isLocal = localVolumePath(volume) !== undefined;
   const { namespace, name } = volume.spec.claimRef;
+  const mounted = isLocal ? undefined : findMount(volume, access);
   const holder =
-    isLocal || findMount(volume) !== undefined
+    isLocal || mounted !== undefined
       ? undefined
       : await objects.create(podsApiPath(namespace), {
           metadata: { generateName: "backup-holder-", labels: { [HOLDER_LABEL]: node } },
@@ -71,7 +101,7 @@ export async function openVolumeDirectory(
     if (holder !== undefined) await objects.delete(podApiPath(holder), holder.metadata.uid);
   };
   try {
-    const directory = await awaitVolumeDirectory(worker, volume, holder?.metadata.uid);
+    const directory = mounted ?? (await awaitVolumeDirectory(worker, volume, holder));
     // restic's own mount would keep the volume from following its pod to another worker.
     const gone = new AbortController();
     watch = setInterval(() => {
