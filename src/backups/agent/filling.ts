@@ -108,7 +108,7 @@ export async function withRoomForFill<T>(
       const has = `${formatBytes(bytes)} in ${plural(files, "file")}`;
       throw refuse(has, `too few ${lacksInodes ? "inodes" : "blocks"} for them`);
     });
-  return whileRoomLasts(directory, watched, reserve);
+  return whileRoomLasts(directory, watched);
 }
 
 const stats = z.object({ total_size: z.number(), total_uncompressed_size: z.number().default(0) });

@@ -1,10 +1,8 @@
 /** Keeps backups and restores from filling a worker's disk. */
 import { statfsSync } from "node:fs";
 
-/** With a smaller share of its blocks or inodes free, a kubelet evicts pods. */
+/** With a smaller share free, a kubelet evicts pods: its default for `imagefs.available`. */
 export const RESERVED_SHARE = 0.15;
-/** The apps write meanwhile. Work that has begun is given up at this share. */
-const LAST_SHARE = 0.1;
 const WATCH_MS = 250;
 
 /** What can be written to the file system of this path, so that this share of it stays free. */
@@ -35,10 +33,8 @@ async function workUntil<T>(
   }
 }
 
-/** Runs work that takes room. Its signal aborts if the disk is about to fill. */
+/** Runs work that takes room. The apps write meanwhile, so its signal aborts at the reserve. */
 export const whileRoomLasts = <T>(
   path: string,
   work: (isFull: AbortSignal) => Promise<T>,
-  share = LAST_SHARE,
-): Promise<T> =>
-  workUntil(() => spareBytes(path, share) === 0 || spareInodes(path, share) === 0, work);
+): Promise<T> => workUntil(() => spareBytes(path) === 0 || spareInodes(path) === 0, work);
