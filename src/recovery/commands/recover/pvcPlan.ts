@@ -323,7 +323,7 @@ function listOtherSnapshots(pvcCase: PvcCase, fate: PvcFate): PvcSnapshot[] {
     ![end, lastChosen ?? end].some((later) => isWrittenBeside(one, later)) &&
     (continuesChoice || (survives && one.bound === undefined));
   const mayBeLost = (one: PvcVolume): boolean =>
-    owed ? one.bound?.data !== "present" : !hasSurvived(one);
+    owed || fate.action === "undecided" ? one.bound?.data !== "present" : !hasSurvived(one);
   const snapshots = volumes
     .filter((one) => mayBeLost(one) && mayHaveData(one))
     .filter((one) => one.directory === undefined || mayBeStaleCopy(one, facts))

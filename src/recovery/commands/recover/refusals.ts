@@ -62,10 +62,13 @@ export function refuseUnfitKeys(
   }
 }
 
-/** A backup must not take the place of a directory that a stopped worker may have. */
+/**
+ * A backup must not take the place of a directory that a stopped worker may have. And no PVC gets a
+ * directory that it is owed before a disk has shown it.
+ */
 export function refuseUnreadWorkers(
   survey: SiteSurvey,
-  { unreadVms, snapshots }: PvcFacts,
+  { unreadVms, snapshots, directories }: PvcFacts,
   pvcs: readonly PlannedPvc[],
 ): void {
   // One with a lost image cannot start before the recovery. Its PVCs are judged afterwards.
@@ -73,10 +76,13 @@ export function refuseUnreadWorkers(
   const worker = survey.members.find(
     ({ name }) => unreadVms.includes(name) && !damaged.includes(name),
   );
-  const isNeeded = pvcs.some(
-    (one) => one.action === "undecided" && one.doubt === "disk not read" && snapshots.has(one.pvc),
-  );
-  if (worker === undefined || !isNeeded) return;
+  const needsDisk = (one: PlannedPvc): boolean => {
+    if (one.action === "undecided") return one.doubt === "disk not read" && snapshots.has(one.pvc);
+    if (one.action !== "resume" || one.owed.ready !== undefined) return false;
+    const { source } = one.owed;
+    return source.kind === "directory" && !directories.some((at) => at.volume === source.volume);
+  };
+  if (worker === undefined || !pvcs.some(needsDisk)) return;
   const { name, host } = worker;
   throw new CliError(
     `${name} may have the data of PVCs, but its disk cannot be read; nothing was changed`,
