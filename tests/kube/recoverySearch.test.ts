@@ -89,9 +89,9 @@ test("a new cluster gets the last backup of a PVC, or a choice of two volumes", 
   const site = { owed: [], workers: [], isLocal: () => true, cluster: { state: "new" } };
   const planned = planPvcsForRecovery({ ...nothing, ...backups, ...site });
   expect(planned.filter(({ pvc }) => pvc.startsWith("shop/"))).toMatchObject([
-    { claim: "shop/notes", snapshot: { id: backups.snapshots.get("shop/notes")?.[1]?.id } },
-    { claim: "shop/orders", action: "restore" },
-    { claim: "shop/photos", doubt: "two lines" },
+    { pvc: "shop/notes", snapshot: { id: backups.snapshots.get("shop/notes")?.[1]?.id } },
+    { pvc: "shop/orders", action: "restore" },
+    { pvc: "shop/photos", doubt: "two lines" },
   ]);
 });
 

@@ -3,7 +3,11 @@ import { PassThrough } from "node:stream";
 import { openBackupAgents } from "../../../../src/backups/observation/agent";
 
 async function deadlineOf(request: { task: string }) {
-  const transfer = jest.fn().mockResolvedValue(undefined);
+  let deadline: number | undefined;
+  const transfer = (limits: { deadline: number }) => {
+    deadline = limits.deadline;
+    return Promise.resolve();
+  };
   const pool = {
     cluster: () => ({ config: { members: { kw1: { role: "worker", host: "hv1" } } } }),
     closed: () => undefined,
@@ -11,7 +15,7 @@ async function deadlineOf(request: { task: string }) {
   };
   const context = { pool, signal: new AbortController().signal, deadline: Infinity };
   await openBackupAgents(context).run(request, new PassThrough(), "kw1");
-  return transfer.mock.calls[0][0].deadline;
+  return deadline;
 }
 
 test("only the list of the bucket has a limit, also if the command has none", async () => {
