@@ -33,7 +33,7 @@ test("status reports a deleted rule, and up or a start of the VM sets it again",
   await on("hv1", `tc qdisc delete dev ${TAP} clsact`);
   expect(await reachesPod()).toBe(true);
   expect(await failing(program("status"))).toMatch(/kw1 has drifted[^]*pod firewall is missing/);
-  expect(await ok(program("up", "--yes"))).toContain("the pod firewall closes");
+  expect(await ok(program("up", "--yes"))).toContain("drift MicroVm kw1 openTaps");
   expect(await reachesPod()).toBe(false);
   await expectNoChanges();
 
