@@ -50,6 +50,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
       kind === "bucketSettings" ? [key] : [],
     ),
   ),
+  "cluster.podFirewall": "lab/pods/firewall.test.ts",
   "cluster.retainVolumes": "lab/gitops/bootstrap.test.ts",
   onDestroy: "lab/hosts/operators.test.ts",
   copies: "unit/temporaryClusters/site/copies.test.ts",

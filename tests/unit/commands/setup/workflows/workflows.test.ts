@@ -7,6 +7,7 @@ import { parse } from "yaml";
 import { z } from "zod";
 import { cacheDirectory } from "../../../../../src/base/cache";
 import { checkout } from "../../../../../dev/lab/paths";
+import { OLDEST_VERSIONS } from "../../../../../dev/lab/versions";
 import { soakTest } from "../../../../selection";
 import { parseCommandLine } from "../../../cli/commandLine";
 
@@ -254,10 +255,9 @@ test("apply starts with an empty cache, whatever the runner has", () => {
   }
 });
 
-test("the template pins the version of Pulumi that the lab runs", () => {
+test("the template pins the version of Pulumi that test:oldest runs", () => {
   const pinned = readFileSync(join(TEMPLATE, ".pulumi.version"), "utf8").trim();
-  const engine = readFileSync(join(checkout, "dev", "lab", "install", "engine.ts"), "utf8");
-  expect(engine).toContain(`const VERSION = "${pinned}";`);
+  expect(pinned).toBe(OLDEST_VERSIONS.pulumi);
 });
 
 describe("our own workflows", () => {
