@@ -272,7 +272,9 @@ function doubtLoss(one: PvcCase, end: PvcVolume | undefined): PvcDoubt | undefin
   if (facts.unreadVms.length > 0) return "disk not read";
   if (end === undefined) return undefined;
   if (end.boundToOther !== undefined) return "renamed";
-  const hasRival = (other: PvcVolume): boolean => isWrittenBeside(end, other);
+  // Two clusters can give out one generation. A volume without any data leaves no choice then.
+  const hasRival = (other: PvcVolume): boolean =>
+    isWrittenBeside(end, other) && (other.generation > end.generation || mayHaveData(other));
   if (hasSecondWriter(end, volumes) || volumes.some(hasRival)) return "two lines";
   if (volumes.some(hasSurvived)) return "newer volume lost";
   const mayBeUntied = end.name === undefined && facts.cluster.state !== "not read";

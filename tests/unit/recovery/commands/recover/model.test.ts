@@ -50,7 +50,7 @@ test("each recovery continues the real line, and rarely leaves a choice to the o
 // recovery, a rehearsal beside an empty volume, choices of a cluster without backups, and an owed
 // directory that is lost while another worker is stopped.
 test.each([
-  3029, 4605, 9410, 10838, 15158, 15808, 16597, 24812, 27538, 43415, 43940, 4008797, 5000074,
+  3029, 4605, 9410, 10838, 15158, 15808, 16597, 24812, 27538, 43415, 43940, 56925, 4008797, 5000074,
   5000211, 5001380, 7032633, 7047805, 9000657, 506885005451, 506885016044,
 ])("history %i has no fault", (seed) => {
   expect(play(seed, REAL).faults).toEqual([]);
