@@ -19,6 +19,8 @@ export const PVC_DATA_SINCE = "pulumi-microvm/data-since";
 export const PVC_ACCEPTED = "pulumi-microvm/accepted";
 /** Annotates a volume that was chosen for its PVC, and an accepted PVC: rules/generations.ts. */
 export const VOLUME_GENERATION = "pulumi-microvm/volume-generation";
+/** The ID of the record of owed data for which a volume has got its generation. */
+export const CHOSEN_FOR_RECORD = "pulumi-microvm/chosen-for";
 /** Annotates a volume that has gone to a PVC of another name. The value is the former PVC. */
 export const MOVED_FROM = "pulumi-microvm/moved-from";
 /** Annotates a volume that was given back, and a PVC whose `volumeName` we have set. */

@@ -81,8 +81,12 @@ export async function settleOwedData(
     if (isMade || record.source.kind === "empty") ready.push(await fill(work, record, dialog));
   }
   for (const record of ready) await releaseInterim(work, record);
-  const chosen = ready.flatMap((record) => dueVolume(record) ?? []);
-  if (chosen.length > 0) await noteChosenVolumes(work, chosen);
+  const chosen = new Map<string, string>();
+  for (const record of ready) {
+    const volume = dueVolume(record);
+    if (volume !== undefined) chosen.set(volume, record.stored.uid);
+  }
+  if (chosen.size > 0) await noteChosenVolumes(work, [...chosen.keys()], chosen);
   const ended = await handOverOwedData(work, ready);
   const all = await listPersistentVolumes(objects);
   return Promise.all(
