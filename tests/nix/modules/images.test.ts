@@ -24,7 +24,7 @@ describe("mirrors", () => {
     ]);
   });
 
-  test("leave the manual's own file as it is, and say so", () => {
+  test("keep the user's file from the manual, and warn that it replaces the mirrors", () => {
     expect(ofWorker(`[ ${hosts("docker.io")} c.warnings (t.failing c) ]`, SNIPPET)).toEqual([
       expect.stringMatching(/^server = .*\n\[host."https:\/\/mirror.example.org"\]\n.*\n.*\n$/),
       [expect.stringContaining("replaces the mirrors of docker.io")],

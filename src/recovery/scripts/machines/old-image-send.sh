@@ -1,6 +1,7 @@
 # needs: data old-image
-# Gives a directory of an old image as an archive, without devices, pipes and sockets. Whoever
-# unpacks it can read and remove each file. p_image; p_path: as old-image-list.sh has printed it
+# Sends a directory of an old image as an archive, without devices, pipes and sockets. The files get
+# permissions that let the user read and remove them.
+# p_image; p_path: as old-image-list.sh has printed it
 
 # sh ignores the exit code of find in a pipe. tar fails for a name that does not exist.
 list_files() {
