@@ -2,6 +2,7 @@
 import { chartName } from "../src/contract/gitops";
 import { ipFamily, ipNetwork, isCidr, overlap } from "../src/contract/ip";
 import type { IpFamily } from "../src/contract/ip";
+import { isWorker } from "../src/contract/names";
 import type { SeedRelease } from "../src/contract/resources/seed";
 import { vmCidrs } from "../src/gitops/fit/facts";
 import { dig, scalarText, textAt, textsAt } from "../src/gitops/tree/json";
@@ -19,12 +20,16 @@ export function closedPodNetworks(
 ): string[] {
   if (cluster === undefined) return [];
   const release = releases.find(({ chart }) => chartName(chart) === "cilium");
-  const values = release && effectiveCiliumValues(release, cluster);
+  // Cilium runs with `firstValues` until Flux takes it over, and then without them.
+  const stages = (release ? [release, { ...release, overrides: "{}" }] : []).map((one) =>
+    effectiveCiliumValues(one, cluster),
+  );
   const isClosed = (network: string): boolean =>
-    cluster.podFirewall ?? (values !== undefined && hidesPods(values, ipFamily(network)));
-  // A pool of Cilium can contain the network of the VMs, which the rule would cut off.
-  const links = vms.flatMap(vmCidrs);
-  return podNetworks(cluster, values)
+    cluster.podFirewall ??
+    (release !== undefined && stages.every((values) => hidesPods(values, ipFamily(network))));
+  // A pool of Cilium can contain the network of the workers, which the rule would cut off.
+  const links = vms.filter(({ role }) => isWorker(role)).flatMap(vmCidrs);
+  return podNetworks(cluster, stages.at(-1))
     .filter(isClosed)
     .filter((network) => !links.some((link) => overlap(link, network)));
 }
@@ -36,7 +41,8 @@ function podNetworks({ podNetwork, dualStack }: ClusterModel, values?: JsonMap):
   const pool = (family: IpFamily): string[] =>
     textsAt(values, "ipam", "operator", `clusterPoolIPv${family}PodCIDRList`);
   const ofIPv6 = pool(6).length > 0 ? pool(6) : [DEFAULT_IPV6_POOL];
-  return [...pool(4), ...(dualStack ? ofIPv6 : [])].filter(isCidr).map(ipNetwork);
+  const hasIPv6 = dualStack !== undefined || scalarText(dig(values, "ipv6", "enabled")) === "true";
+  return [...pool(4), ...(hasIPv6 ? ofIPv6 : [])].filter(isCidr).map(ipNetwork);
 }
 
 /** Without a tunnel or without masquerading, wanted packets arrive with the address of a pod. */

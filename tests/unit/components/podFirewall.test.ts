@@ -8,16 +8,17 @@ const IPV6 = "fd00:10:244::/56";
 const BOTH = [IPV4, IPV6];
 const site = plainLabModel();
 
+const releaseWith = (values: object, name = "cilium"): SeedRelease => ({
+  releaseName: "cilium",
+  namespace: "kube-system",
+  chart: { kind: "oci", url: `oci://charts.example/${name}`, version: "1.20.5" },
+  values: JSON.stringify(values),
+});
+
 function closed(values: object | undefined, podFirewall?: boolean, name = "cilium"): string[] {
   const dualStack = { podNetwork: IPV6, serviceNetwork: "fd00:10:96::/108" };
   const cluster = site.cluster && { ...site.cluster, dualStack, podFirewall };
-  const release: SeedRelease = {
-    releaseName: "cilium",
-    namespace: "kube-system",
-    chart: { kind: "oci", url: `oci://charts.example/${name}`, version: "1.20.5" },
-    values: JSON.stringify(values),
-  };
-  return closedPodNetworks({ ...site, cluster }, values === undefined ? [] : [release]);
+  return closedPodNetworks({ ...site, cluster }, values ? [releaseWith(values, name)] : []);
 }
 
 const pool = (...networks: string[]): object => ({
@@ -46,4 +47,25 @@ test("a pod network that the site does not know stays open", () => {
 test("cluster.podFirewall decides", () => {
   expect(closed({}, false)).toEqual([]);
   expect(closed(undefined, true)).toEqual(BOTH);
+});
+
+test.each([
+  ["native", "tunnel"],
+  ["tunnel", "native"],
+])("they stay open with the routing mode %s, and %s in firstValues", (later, first) => {
+  const overrides = JSON.stringify({ routingMode: first });
+  const release = { ...releaseWith({ routingMode: later }), overrides };
+  expect(closedPodNetworks(site, [release])).toEqual([]);
+});
+
+test("Cilium's own IPv6 pool is closed also in a site without dual stack", () => {
+  const release = releaseWith({ ...pool("10.32.0.0/16"), ipv6: { enabled: true } });
+  expect(closedPodNetworks(site, [release])).toEqual(["10.32.0.0/16", "fd00::/104"]);
+});
+
+test("a VM that is no worker does not keep a pool open", () => {
+  const other = { ...site.vms[0], role: undefined, card: undefined, ip: "10.32.0.9" };
+  const releases = [releaseWith(pool("10.32.0.0/16"))];
+  const vms = [...site.vms, other];
+  expect(closedPodNetworks({ ...site, vms }, releases)).toEqual(["10.32.0.0/16"]);
 });
