@@ -8,7 +8,10 @@ import { on as eachEvent, once } from "node:events";
 import { existsSync, mkdirSync } from "node:fs";
 import { parseHostFacts } from "../../src/clients/host/facts/hostFacts";
 import { assembleScript } from "../../src/clients/ssh/script";
-import { podFirewallState } from "../../src/provider/resources/vm/podFirewall";
+import {
+  podFirewallState,
+  warnIfStartOpensPods,
+} from "../../src/provider/resources/vm/podFirewall";
 import { testIf } from "../machine";
 import { vm } from "./operations";
 import { Sandbox } from "./sandbox";
@@ -112,11 +115,12 @@ const apply = (closed: string, update = "nothing"): Ran =>
   box.run("microvm-apply", vm({ runner, closed, known: "yes", update }));
 
 /** An operation that has ended answers with a probe. */
-function probed(): unknown {
+function probe() {
   box.write("run/operations/op/output", "inner done\n");
   const { output } = box.run("operate", { nonce_inner: "inner" });
-  return podFirewallState(parseHostFacts("hv1", output.split("\n"), 0).vms.get("kc1"));
+  return parseHostFacts("hv1", output.split("\n"), 0).vms.get("kc1");
 }
+const probed = (): unknown => podFirewallState(probe());
 
 function runAtStart(): number | null {
   const script = box.moved(assembleScript("firewall-at-start"));
@@ -198,6 +202,30 @@ withKernel(
     box.stub("tc", "echo 'Error: no such module' >&2; exit 2");
     expect(probed()).toMatchObject({ openTaps: TAPS });
     expect(apply(CLOSED).output).toMatch(/not set on vm-kc1 of VM kc1: Error: no such module\t/);
+    expect(runAtStart()).toBe(1);
+  }),
+);
+
+withKernel(
+  "a host whose unit would not set the rule at a start is a fault",
+  withWorker(CLOSED, () => {
+    const faults = (): unknown[] => {
+      const log = { warning: jest.fn(), notice: jest.fn() };
+      warnIfStartOpensPods({ log, urn: "" }, { host: "hv1", name: "kc1" }, probe());
+      return log.notice.mock.calls.flat();
+    };
+    box.write("etc/microvm@.service", "ExecStartPost=-+/bin/sh /nix/store/a-memory-at-start %i");
+    const text: unknown = expect.stringMatching(/kc1 loses its pod firewall[^]*Switch hv1/);
+    expect(faults()).toMatchObject([{ kind: "fault", text }]);
+    box.write("etc/microvm@.service", "ExecStartPost=+/bin/sh /nix/store/b-firewall-at-start %i");
+    expect(faults()).toEqual([]);
+  }),
+);
+
+withKernel(
+  "a start fails if a tap does not appear, because it could appear later without the rule",
+  withWorker(CLOSED, () => {
+    on(host, "ip link delete second");
     expect(runAtStart()).toBe(1);
   }),
 );

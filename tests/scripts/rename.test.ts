@@ -88,7 +88,8 @@ function program(names: Names): Program {
   }
   const toplevel = storePath("system");
   const runner = storePath(vm === "kc1" ? "a" : "b");
-  result[`MicroVm ${vm}`] = { ...common, name: vm, runner, toplevel, running: true };
+  const settings = { running: true, closedNetworks: ["198.19.0.0/17"] };
+  result[`MicroVm ${vm}`] = { ...common, name: vm, runner, toplevel, ...settings };
   return result;
 }
 

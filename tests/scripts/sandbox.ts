@@ -30,6 +30,7 @@ const PLACES: [string, string][] = [
   ["/proc/self/mounts", "mounts"],
   ["/proc/cpuinfo", "cpuinfo"],
   [BOOT_ID, "boot-id"],
+  ["/etc/systemd/system/microvm@.service", "etc/microvm@.service"],
   ["/etc/systemd/system/k0s.service", "etc/k0s.service"],
   ["/etc/systemd/system/k0sworker.service", "etc/k0sworker.service"],
   ["/proc/$vmm_pid", "vmm"],

@@ -31,6 +31,8 @@ export interface VmFact {
   closedNetworks?: string[];
   /** The taps on which the host has found the rule for those networks. */
   closedTaps?: string[];
+  /** The host's unit does not set that rule, so a start loses it. */
+  opensAtStart?: boolean;
   /** The running VMM. Absent if it has no control socket. */
   vmm?: "qemu" | "cloud-hypervisor";
   /** The running VMM has a balloon. */
@@ -89,6 +91,7 @@ export const VM_ROW_PATTERNS: readonly [string, readonly RegExp[]][] = [
   ["guest", [NAME_PATTERN, SYSTEM, /^[0-9.-]+$/, /^[a-z0-9-]+$/]],
   ["tap", [NAME_PATTERN, NAME_PATTERN, /^(up|down|missing)$/]],
   ["closed-networks", [NAME_PATTERN, ANY_TEXT]],
+  ["opens-at-start", [NAME_PATTERN]],
   ["closed-tap", [NAME_PATTERN, NAME_PATTERN]],
   ["vmm", [NAME_PATTERN, /^(qemu|cloud-hypervisor)$/]],
   ["balloon", [NAME_PATTERN]],
@@ -241,6 +244,7 @@ function addPodFirewall(vms: Map<string, VmFact>, of: ProbeRows): void {
     // A damaged line differs from the site, and `up` writes it anew.
     vm.closedNetworks = networks.split(" ").filter(isCidr);
     vm.closedTaps = of("closed-tap").flatMap(([owner, tap = ""]) => (owner === name ? [tap] : []));
+    vm.opensAtStart = of("opens-at-start").some(([owner]) => owner === name);
   }
 }
 

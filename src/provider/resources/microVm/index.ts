@@ -14,7 +14,7 @@ import { precheckVm, refuseVmChange, requireImportableVm } from "./refusals";
 import { activate } from "../vm/activation";
 import { hasOtherGuestHostKey } from "../vm/guestKey";
 import { warnOfKeptVolumes } from "../vm/keptVolumes";
-import { closesOtherNetworks } from "../vm/podFirewall";
+import { closesOtherNetworks, warnIfStartOpensPods } from "../vm/podFirewall";
 import { runVmStopScript } from "../vm/start";
 import { RENAMING_STATUS, vmNameOnHost, microVmState } from "../vm/state";
 import type { VmSpec, State } from "../vm/state";
@@ -242,6 +242,7 @@ const onOneHost: ResourceDefinition<VmSpec, State> = {
     requireMachineId(facts, wanted.host, wanted.machineId);
     const name = vmNameOnHost(facts, wanted, context);
     warnOfMalformed(context, wanted.host, name, facts.vms.get(name));
+    if (before === undefined) warnIfStartOpensPods(context, wanted, facts.vms.get(name));
     const state = microVmState(facts, wanted, context, recorded);
     if (before === undefined && state?.stale === true && waits(wanted)) {
       const stale = "does not run the installed system or hardware until its next start";

@@ -1,6 +1,9 @@
-/** The pod firewall of a `MicroVm`. Pure. scripts/machines/pod-firewall.sh sets it. */
+/** The pod firewall of a `MicroVm`. scripts/machines/pod-firewall.sh sets it. */
+import { warnOfFault } from "../../../base/log";
 import type { VmFact } from "../../../clients/host/facts/vmFacts";
 import type { Inputs, State } from "../../../contract/resources/microVm";
+import { DOCS } from "../../../contract/manual";
+import type { Context } from "../../lifecycle/resource";
 
 type FirewallState = Pick<State, "closedNetworks" | "openTaps">;
 
@@ -9,6 +12,20 @@ export function podFirewallState(vm: VmFact | undefined): FirewallState {
   if (closedNetworks === undefined) return { closedNetworks: [], openTaps: [] };
   const open = taps.filter(({ name, link }) => link !== "missing" && !closedTaps.includes(name));
   return { closedNetworks, openTaps: open.map(({ name }) => name) };
+}
+
+/** `up` sets the rule on such a host too, so the VM has no drift until it restarts. */
+export function warnIfStartOpensPods(
+  context: Pick<Context, "log" | "urn">,
+  { host, name }: Pick<Inputs, "host" | "name">,
+  vm: VmFact | undefined,
+): void {
+  if (vm?.opensAtStart !== true) return;
+  warnOfFault(
+    context,
+    `${name} loses its pod firewall at each reboot, because ${host} runs an older NixOS module.`,
+    `Switch ${host} to this version's modules: ${DOCS}/operations.md#upgrade-pulumi-microvm`,
+  );
 }
 
 export const closesOtherNetworks = (wanted: Inputs, state: FirewallState): boolean =>

@@ -69,6 +69,8 @@ probe_vm_records() {
   for file in "$STATE"/closed/*; do
     first_line "$file" || continue
     [ -z "$first" ] || fact closed-networks "${file##*/}" "$first"
+    grep -Rqs firewall-at-start /etc/systemd/system/microvm@.service* ||
+      fact opens-at-start "${file##*/}"
   done
   probe_memory_targets
   probe_holds

@@ -8,9 +8,11 @@ p_name=$1
 
 # A VMM may create its taps itself.
 for tap in $(vm_taps current); do
-  for _ in $(seq 150); do
-    if ip -o link show dev "$tap" >/dev/null 2>&1; then break; fi
-    sleep 0.2
+  for _ in $(seq 120); do
+    if ip -o link show dev "$tap" >/dev/null 2>&1; then continue 2; fi
+    sleep 0.25
   done
+  fail operation "the pod firewall was not set on $tap of VM $p_name: that tap does not exist" \
+    "Check why it is missing: journalctl -u microvm-tap-interfaces@$p_name -u microvm@$p_name"
 done
 close_taps current
