@@ -49,15 +49,18 @@ function removesOwnerOfPvc({ op, urn, inputs }: RunStep, pvc: string): boolean {
   if (op !== "delete" && op !== "replace") return false;
   const { namespace, metadata } = objectPlaceSchema.safeParse(inputs).data ?? {};
   const place = namespace ?? metadata?.namespace ?? "default";
+  const name = metadata?.name ?? "";
   switch (parseUrn(urn).type.split(":").at(-1)) {
     case "PersistentVolumeClaim":
-      return pvc === `${place}/${metadata?.name ?? ""}`;
+      return pvc === `${place}/${name}`;
     case "Namespace":
       // Ours stay in the cluster when they leave the state.
-      return isUserResourceUrn(urn) && pvc.startsWith(`${metadata?.name ?? ""}/`);
+      return isUserResourceUrn(urn) && pvc.startsWith(`${name}/`);
+    case "StatefulSet":
+      // Its PVCs are named TEMPLATE-NAME-ORDINAL.
+      return pvc.startsWith(`${place}/`) && pvc.replace(/\d+$/, "").endsWith(`-${name}-`);
     case "Seed":
     case "Release":
-    case "StatefulSet":
       return pvc.startsWith(`${place}/`);
     default:
       return false;

@@ -89,6 +89,15 @@ describe("the effects of a plan", () => {
     const event = { resourcePreEvent: { metadata: { op, urn, old: { urn, inputs } } } };
     expect(effectsOf({}, event).isPvcChangePlanned?.("shop/data", "deleted")).toBe(expected);
   });
+
+  test("the deletion of a StatefulSet explains the loss of its own PVCs only", () => {
+    const urn = "urn:pulumi:prod::site::kubernetes:apps/v1:StatefulSet::a";
+    const old = { urn, inputs: named("db") };
+    const effects = effectsOf({}, { resourcePreEvent: { metadata: { op: "delete", urn, old } } });
+    const all = ["shop/data-db-0", "shop/data-db-12", "shop/data", "shop/data-web-0", "a/b-db-0"];
+    const explained = all.filter((pvc) => effects.isPvcChangePlanned?.(pvc, "deleted"));
+    expect(explained).toEqual(["shop/data-db-0", "shop/data-db-12"]);
+  });
 });
 
 test.each([
