@@ -32,10 +32,11 @@ let
     "meta nfproto ${if isIPv6 to then "ipv6" else "ipv4"} ${protocol} dport ${toString port} "
     + "dnat ${ipOf to} to ${target}:${toString toPort}";
 
+  # An address counts only on the interface that leads to it. The host's firewall may not check that.
   sourcesOf =
     from:
     if match ".*/.*" from != null then
-      [ "${ipOf from} saddr ${from}" ]
+      [ "${ipOf from} saddr ${from} fib saddr . iif oif exists" ]
     else
       map (one: "iifname \"${one.bridge}\"") (filter ({ name, ... }: name == from) nat);
 

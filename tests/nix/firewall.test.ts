@@ -135,6 +135,37 @@ describe.each([
   });
 });
 
+test("allowFrom admits an address only on the interface that leads to it", async () => {
+  const networks = `{ microvm-networks.networks.n = { kind = "nat"; bridge = "br-n";
+    addresses = [ "198.19.1.1/24" ]; allowFrom = [ "198.19.7.0/24" ]; }; }`;
+  const rules = evaluate(`import ${checkout}/nixos/lib/networkRules.nix
+    [ ((t.networks [ ${networks} ]).microvm-networks.networks.n // { name = "n"; }) ]`);
+  // Each neighbour of the host is a namespace. Those in the LAN and the VPN have the same address.
+  const script = `PATH=/usr/sbin:/usr/bin
+    echo 1 >/proc/sys/net/ipv4/ip_forward
+    for file in /proc/sys/net/ipv4/conf/*/rp_filter; do echo 0 >$file; done
+    nft -f -
+    neighbour() {
+      read -r pid < <(exec unshare --net bash -c 'echo $$; exec sleep infinity')
+      ip link add $1 up type veth peer name eth0 netns $pid
+      ip address add $2 dev $1
+      nsenter -n -t $pid sh -ec "ip link set eth0 up; ip address add $3 dev eth0
+        ip route add default via \${2%/*} dev eth0 onlink
+        ip neighbour add \${2%/*} dev eth0 $(ip -o link show $1 | grep -o 'ether [^ ]*' | sed s/ether/lladdr/)"
+    }
+    neighbour br-n 198.19.1.1/24 198.19.1.21/24
+    exec 3< <(exec nsenter -n -t $pid socat -u UDP-RECV:9 -)
+    until nsenter -n -t $pid ss -Hlnu | grep -q :9; do sleep 0.05; done
+    for link in "lan 198.18.0.11/24" "vpn 198.19.7.1/24"; do
+      neighbour $link 198.19.7.5/24
+      nsenter -n -t $pid bash -c "echo $link >/dev/udp/198.19.1.21/9"
+    done
+    head -n 1 <&3`;
+  const apart = ["unshare", "--net", "--pid", "--fork", "--mount-proc", `--root=${root}`];
+  const input = z.string().parse(rules);
+  expect(await run([...apart, "/bin/bash", "-ec", script], { input })).toMatch(/^vpn /);
+});
+
 test("a service is named if a forward takes its port, protocol and family", async () => {
   const facts = await factsAfter(`
     nc -dl 0.0.0.0 80 & nc -dl 127.0.0.1 81 & nc -dlu 0.0.0.0 82 &
