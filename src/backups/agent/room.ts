@@ -3,6 +3,8 @@ import { statfsSync } from "node:fs";
 
 /** With a smaller share free, a kubelet evicts pods: its default for `imagefs.available`. */
 export const RESERVED_SHARE = 0.15;
+/** A copy begins only if it leaves this share, so that the apps can write while it exists. */
+export const SHARE_AFTER_COPY = 0.2;
 const WATCH_MS = 250;
 
 /** What can be written to the file system of this path, so that this share of it stays free. */

@@ -36,17 +36,20 @@ export interface Script {
 
 export function useAgentBench() {
   const path = process.env["PATH"];
-  const top = mkdtempSync(join(tmpdir(), "pulumi-microvm-agent-"));
+  const outer = mkdtempSync(join(tmpdir(), "pulumi-microvm-agent-"));
+  const top = join(outer, "disk");
   const mounts: string[] = [];
   const { signal } = new AbortController();
 
   beforeAll(async () => {
     process.env["PATH"] = [await ensureRestic(), path].join(delimiter);
+    // The results must not depend on how full the disk of this machine is.
+    sh("truncate -s 4G image; mkfs.ext4 -q image; mkdir disk; mount -o loop image disk", outer);
   }, 600_000);
   afterAll(() => {
     process.env["PATH"] = path;
-    for (const mount of mounts) execFileSync("umount", [mount]);
-    rmSync(top, { recursive: true });
+    for (const mount of [...mounts, top]) execFileSync("umount", [mount]);
+    rmSync(outer, { recursive: true });
   });
 
   /** `mount`: a script that mounts a disk at `disk`. Default: the disk of the tests. */

@@ -109,6 +109,11 @@ describe("without room for a copy", () => {
     expect((await restore(snapshot)).files).toBe(atPause);
   });
 
+  test.concurrent("so it does if the copy would leave the apps no room to write", async () => {
+    const { backUp } = makeBench("head -c 6700K /dev/zero >db", small("16M"));
+    expect((await backUp({ beforePause })).captured).toEqual({ kind: "paused" });
+  });
+
   test.concurrent("a later write through mmap, which changes no time, is in it", async () => {
     const { volume, backUp, restore } = makeFull();
     const program = `import mmap, sys
