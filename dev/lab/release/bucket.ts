@@ -5,12 +5,12 @@
  *     shop/notes    two backups, with "first" and "second" in the file `note`
  *     shop/photos   one of a former volume and one of the present one, with that word in `photo`
  *     the cluster   one backup, with `RECORDED_MARKS` in its tags
+ *     the site      the repository of `makeOwnersProject`
  */
 import { spawn } from "node:child_process";
 import { appendFileSync, cpSync, mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { z } from "zod";
-import { SITE_REPOSITORY_END } from "../../../src/backups/contract/backups";
 import { VM_MARKS_ANNOTATION } from "../../../src/recovery/contract/vmMarks";
 import { attempt, failure, run } from "../../support/command";
 import { step, waitFor } from "../../support/progress";
@@ -18,6 +18,7 @@ import { inOperator } from "../machines/network";
 import { labStack, releaseSource, stateDirectory } from "../paths";
 import { labEnvironment } from "../stack/environment";
 import { BACKUP_KEYS, objectStoreCommand } from "../standIns/objectStore";
+import { Project } from "./project";
 import type { Recording } from "./recording";
 import { withoutPositions } from "./stored";
 
@@ -32,6 +33,9 @@ const BUCKET = "backups";
 const STORE = join(stateDirectory, "backup-store");
 const TREE = ".site/gitops";
 const SITE = "stacks/lab.yaml";
+const SETTINGS = `Pulumi.${labStack}.yaml`;
+const PROJECT_NAME = "pulumi-microvm";
+const AUTHOR = ["-c", "user.name=lab", "-c", "user.email=lab@example.org"];
 
 /** Starts an S3 server. Returns the function that ends it. */
 export async function serveRecordedBucket(): Promise<() => void> {
@@ -41,16 +45,33 @@ export async function serveRecordedBucket(): Promise<() => void> {
   return () => void server.kill();
 }
 
-/** Runs a command of the operator in the checkout, and returns its standard output. */
-function operate(checkout: string, ...command: string[]): Promise<string> {
-  const env = { ...labEnvironment(), ...BACKUP_KEYS };
-  return run(inOperator(command), { cwd: checkout, env, timeoutSeconds: 1800 });
+/**
+ * Takes the lab's stack into a small repository, and returns its directory. The lab's own project
+ * is the checkout, so the backup of that site would have all of our history.
+ */
+export async function makeOwnersProject(checkout: string): Promise<string> {
+  const project = await Project.make(join(stateDirectory, "owner"), checkout, PROJECT_NAME);
+  for (const path of [SITE, SETTINGS, TREE]) {
+    cpSync(join(checkout, path), project.at(path), { recursive: true });
+  }
+  project.write(SITE, project.read(SITE).replace("path:../dev/lab/flake", "path:../flake"));
+  const git = (...words: string[]): Promise<string> => operate(project.directory, "git", ...words);
+  await git("init", "--quiet", "--initial-branch=main");
+  await git("add", "Pulumi.yaml", "package.json", "index.js", SITE, SETTINGS);
+  await git(...AUTHOR, "commit", "--quiet", "--no-gpg-sign", "--message=Add the site");
+  return project.directory;
 }
 
-export async function fillBucket(checkout: string): Promise<void> {
-  const kubectl = (...words: string[]): Promise<string> => operate(checkout, "kubectl", ...words);
+/** Runs a command of the operator in the project, and returns its standard output. */
+function operate(project: string, ...command: string[]): Promise<string> {
+  const env = { ...labEnvironment(), ...BACKUP_KEYS };
+  return run(inOperator(command), { cwd: project, env, timeoutSeconds: 1800 });
+}
+
+export async function fillBucket(project: string): Promise<void> {
+  const kubectl = (...words: string[]): Promise<string> => operate(project, "kubectl", ...words);
   const program = (...words: string[]): Promise<string> =>
-    step(words.join(" "), () => operate(checkout, "pulumi-microvm", "--stack", labStack, ...words));
+    step(words.join(" "), () => operate(project, "pulumi-microvm", "--stack", labStack, ...words));
   const write = (app: string, file: string, text: string): Promise<void> =>
     waitFor(`the app ${app}`, 600, async () => {
       const script = `echo ${text} >/${app}/${file}`;
@@ -59,7 +80,7 @@ export async function fillBucket(checkout: string): Promise<void> {
       return answer.code === 0 ? undefined : failure(command, answer);
     });
 
-  const apps = join(checkout, TREE, "apps");
+  const apps = join(project, TREE, "apps");
   cpSync(join(releaseSource, "shop.yaml"), join(apps, "shop.yaml"));
   appendFileSync(join(apps, "kustomization.yaml"), "  - shop.yaml\n");
   await run(["git", "-C", apps, "add", "."]);
@@ -78,29 +99,26 @@ export async function fillBucket(checkout: string): Promise<void> {
   await program("pvc", "backup", "shop");
 }
 
-/** Also records what opens the bucket. The passphrase of the settings is the lab's. */
-export async function recordBucket(checkout: string, recording: Recording): Promise<void> {
+/** Also records what opens the bucket. */
+export async function recordBucket(project: string, recording: Recording): Promise<void> {
   const secret = async (...command: string[]): Promise<string> =>
-    (await operate(checkout, ...command, "--stack", labStack)).trim();
+    (await operate(project, ...command, "--stack", labStack)).trim();
   recording.writeJson("bucket/access.json", {
-    repository: `pulumi-microvm.${labStack}`,
+    repository: `${PROJECT_NAME}.${labStack}`,
     password: await secret("pulumi-microvm", "pvc", "password"),
     ageKey: await secret("pulumi", "config", "get", "ageKey"),
+    passphrase: labEnvironment()["PULUMI_CONFIG_PASSPHRASE"],
   });
   const state = await secret("pulumi", "stack", "export", "--show-secrets");
-  recording.writeJson(BUCKET_STATE, stateOfBackups(state.replaceAll(checkout, "/tmp/site")));
-  const copies = { "site.yaml": SITE, "settings.yaml": `Pulumi.${labStack}.yaml` };
+  recording.writeJson(BUCKET_STATE, stateOfBackups(state.replaceAll(project, "/tmp/site")));
+  const copies = { "site.yaml": SITE, "settings.yaml": SETTINGS };
   for (const [name, file] of Object.entries(copies)) {
-    recording.write(`bucket/${name}`, readFileSync(join(checkout, file), "utf8"));
+    recording.write(`bucket/${name}`, readFileSync(join(project, file), "utf8"));
   }
   const bundle = ["bundle", "create", recording.at("bucket/gitops.bundle"), "--all"];
-  await run(["git", "-C", join(checkout, TREE), ...bundle]);
+  await run(["git", "-C", join(project, TREE), ...bundle]);
   const objects = join(STORE, "objects", BUCKET);
-  // The lab's project is the checkout, so the backup of the site would have all of our history.
-  const excluded = ["--exclude=.sgwtmp", `--exclude=*${SITE_REPOSITORY_END}`];
-  await run(["tar", "-czf", recording.at(REPOSITORIES), ...excluded, "-C", objects, "."]);
-  // `backup setup` has written the bucket into it.
-  await run(["git", "-C", checkout, "checkout", "--", SITE]);
+  await run(["tar", "-czf", recording.at(REPOSITORIES), "--exclude=.sgwtmp", "-C", objects, "."]);
 }
 
 const exported = z.object({
@@ -113,7 +131,13 @@ function stateOfBackups(json: string): z.infer<typeof exported> {
   return { deployment: { resources: resources.filter(({ type }) => types.includes(type)) } };
 }
 
-const access = z.object({ repository: z.string(), password: z.string(), ageKey: z.string() });
+const access = z.object({
+  repository: z.string(),
+  password: z.string(),
+  ageKey: z.string(),
+  /** Absent if the recording lacks the backup of the site. */
+  passphrase: z.string().optional(),
+});
 
 /** Writes the recorded bucket into a new directory. `repository` is that of the PVCs there. */
 export async function unpackRecordedBucket(

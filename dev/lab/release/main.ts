@@ -9,7 +9,7 @@ import { errorText } from "../../../src/contract/errors";
 import { handOver, run } from "../../support/command";
 import { checkout as own, stateDirectory } from "../paths";
 import { say } from "../../support/progress";
-import { fillBucket, recordBucket, serveRecordedBucket } from "./bucket";
+import { fillBucket, makeOwnersProject, recordBucket, serveRecordedBucket } from "./bucket";
 import {
   commandOffers,
   declarations,
@@ -54,9 +54,10 @@ async function record(checkout: string): Promise<void> {
   await lab("down");
 
   await lab();
+  const owners = await makeOwnersProject(checkout);
   const stopServer = await serveRecordedBucket();
-  await fillBucket(checkout).finally(stopServer);
-  await recordBucket(checkout, recording);
+  await fillBucket(owners).finally(stopServer);
+  await recordBucket(owners, recording);
   await lab("down");
   say(`Recorded in ${recording.at("")}`);
 }

@@ -13,8 +13,7 @@ const PLACE = "/home/operator/site";
 /** That of all recorded states. */
 const PASSPHRASE = { PULUMI_CONFIG_PASSPHRASE: "lab" };
 
-const PROJECT = `name: recorded
-runtime: { name: nodejs, options: { typescript: false } }
+const PROJECT = `runtime: { name: nodejs, options: { typescript: false } }
 plugins: { providers: [{ name: microvm, path: node_modules/pulumi-microvm/provider }] }
 options: { refresh: always }
 `;
@@ -26,12 +25,12 @@ export class Project {
   ) {}
 
   /** The project has the program, the provider and the lab's flake of `checkout`. */
-  static async make(directory: string, checkout: string): Promise<Project> {
+  static async make(directory: string, checkout: string, name = "recorded"): Promise<Project> {
     const project = new Project(directory, checkout);
     mkdirSync(project.at("node_modules"), { recursive: true });
     symlinkSync(checkout, project.at("node_modules/pulumi-microvm"));
     symlinkSync(join(checkout, "node_modules", "@pulumi"), project.at("node_modules/@pulumi"));
-    project.write("Pulumi.yaml", PROJECT);
+    project.write("Pulumi.yaml", `name: ${name}\n${PROJECT}`);
     project.write("package.json", "{}\n");
     project.write("index.js", 'module.exports = require("pulumi-microvm").run;\n');
     await cp(join(checkout, "dev", "lab", "flake"), project.at("flake"), { recursive: true });
