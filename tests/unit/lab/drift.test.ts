@@ -1,5 +1,6 @@
 /** How the contract with NixOS compares the lab's versions with those of nixpkgs. */
 import { driftBetween, releaseOfTemplate } from "../../../dev/lab/contract/nixos/tools";
+import { LAB_VERSIONS, UNAVAILABLE_VERSIONS } from "../../../dev/lab/versions";
 
 test("only another major or minor version is a drift", () => {
   const lab = { restic: "0.20.0", flux: "2.1.0", helm: "3.3.2", node: "24.24.0" };
@@ -16,4 +17,9 @@ test("a program whose version in nixpkgs is unknown is an error", () => {
 
 test("the template names the release whose versions count", () => {
   expect(releaseOfTemplate()).toMatch(/^\d\d\.(05|11)$/);
+});
+
+test("the lab's Pulumi is the next minor version after the unavailable one", () => {
+  const minorOf = (version: string): number => Number(version.split(".")[1]);
+  expect(minorOf(LAB_VERSIONS.pulumi)).toBe(minorOf(UNAVAILABLE_VERSIONS.pulumi) + 1);
 });
