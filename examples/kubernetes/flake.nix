@@ -6,7 +6,7 @@
     microvm.inputs.nixpkgs.follows = "nixpkgs";
     k0s-nix.url = "github:nix-community/k0s-nix";
     k0s-nix.inputs.nixpkgs.follows = "nixpkgs";
-    pulumi-microvm.url = "git+https://git.example.org/platform/pulumi-microvm?ref=refs/tags/v0.18.0";
+    pulumi-microvm.url = "git+https://git.example.org/platform/pulumi-microvm?ref=refs/tags/v0.19.0";
 
     # Each preview overrides this input with the site of the stack.
     site.url = "path:./site";

@@ -13,7 +13,7 @@
     k0s-nix.inputs.nixpkgs.follows = "nixpkgs";
 
     # Replace the URL with the location of pulumi-microvm. The tag is the npm package's version.
-    pulumi-microvm.url = "git+https://git.example.org/platform/pulumi-microvm?ref=refs/tags/v0.18.0";
+    pulumi-microvm.url = "git+https://git.example.org/platform/pulumi-microvm?ref=refs/tags/v0.19.0";
 
     # Each preview overrides this input with the stack's site file. Leave the site in ./site empty:
     # a stale copy could reach a host.
