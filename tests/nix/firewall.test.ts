@@ -150,8 +150,7 @@ test("allowFrom admits an address only on the interface that leads to it", async
       ip link add $1 up type veth peer name eth0 netns $pid
       ip address add $2 dev $1
       nsenter -n -t $pid sh -ec "ip link set eth0 up; ip address add $3 dev eth0
-        ip route add default via \${2%/*} dev eth0 onlink
-        ip neighbour add \${2%/*} dev eth0 $(ip -o link show $1 | grep -o 'ether [^ ]*' | sed s/ether/lladdr/)"
+        ip route add default via \${2%/*} dev eth0 onlink"
     }
     neighbour br-n 198.19.1.1/24 198.19.1.21/24
     exec 3< <(exec nsenter -n -t $pid socat -u UDP-RECV:9 -)
