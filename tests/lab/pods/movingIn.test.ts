@@ -8,11 +8,23 @@ import { join } from "node:path";
 import { z } from "zod";
 import { sshConfigFile } from "../../../dev/lab/machines/ssh";
 import { checkout } from "../../../dev/lab/paths";
-import { labEnvironment } from "../../../dev/lab/stack/environment";
 import { blocks, read, section } from "../../documents";
 import { expectScreen } from "../../screens";
 import { kubectl } from "../cluster";
-import { MAIN, STACK, STACK_NAME, failing, lab, ok, on, program, resultOf, until } from "../lab";
+import {
+  MAIN,
+  STACK,
+  STACK_NAME,
+  failing,
+  lab,
+  ok,
+  on,
+  outputOf,
+  program,
+  pulumi,
+  resultOf,
+  until,
+} from "../lab";
 import type { Ended } from "../lab";
 import { reinstallHosts } from "../losses";
 import { PING_URL, PodSite, countPings, manifests } from "./podSite";
@@ -251,8 +263,8 @@ describe("backups go to a REST server", () => {
     await restic(OF_CLUSTER, `backup --stdin --host ${recent[0].hostname} --time ${longAgo}`);
     await restic(OF_PVCS, `rewrite --path /data/photos --new-time ${longAgo} latest`);
     expect(await listAll()).toHaveLength(recent.length + 2);
-    // The passphrase opens the backup of the repository.
-    const passphrase = labEnvironment()["PULUMI_CONFIG_PASSPHRASE"] ?? "";
+    // This stack has no passphrase, so this secret opens the backup of the repository.
+    const passphrase = (await outputOf(pulumi("config", "get", "backupPassphrase", STACK))).trim();
     await onRestHost(`sudo() {
         case "$*" in *.site*) echo '${passphrase}' ;; *) echo ${backupPassword} ;; esac |
           command sudo "$@"
