@@ -129,6 +129,8 @@ soakDescribe("a cut link", () => {
     expect(finding).toMatch(/The other volume: last backed up/);
     const claims = [...status.stdout.matchAll(/another volume as (\S+):/g)].map(([, one]) => one);
     await ok(program("pvc", "accept", ...claims));
+    // The backup of the cluster has the last result of the check, which a recovery would report.
+    await ok(program("pvc", "check"));
     await ok(program("backup"));
   });
 
