@@ -46,7 +46,8 @@ export async function makeFinalBackups(
   const hasData = ({ metadata }: { metadata: PvcName }): boolean =>
     !waiting.includes(pvcTitle(metadata));
   const ofPvcs = withPvcWork(context, (work) => backUpPvcsAndReport(terminal, work, hasData));
-  missing.push(...(await attempt("the PVCs", ofPvcs)));
+  // A backup of a namespace also names those of its PVCs that wait. They have their own finding.
+  missing.push(...(await attempt("the PVCs", ofPvcs)).filter((pvc) => !waiting.includes(pvc)));
 
   const remedy = `Repeat it: ${ownCommand("backup")}`;
   return missing.map((what) =>

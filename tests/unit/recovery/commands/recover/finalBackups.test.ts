@@ -15,10 +15,10 @@ test("each backup that fails is named, and holds up no other", async () => {
   const note = jest.fn();
   jest.mocked(backUpClusterAndReport).mockRejectedValue(new Error("no space left"));
   jest.mocked(backUpPvcsAndReport).mockImplementation((_terminal, _work, select) => {
-    const names = ["db", "files"].filter((name) =>
-      select({ metadata: { namespace: "shop", name } }),
-    );
-    return Promise.resolve(names.map((name) => `shop/${name}`));
+    expect(select({ metadata: { namespace: "shop", name: "db" } })).toBe(false);
+    // A backup takes the whole namespace.
+    const isSelected = select({ metadata: { namespace: "shop", name: "files" } });
+    return Promise.resolve(isSelected ? ["shop/db", "shop/files"] : []);
   });
 
   // shop/db still lacks its data, so it gets no backup.
