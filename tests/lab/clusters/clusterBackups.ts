@@ -50,8 +50,6 @@ import type { SiteCopy } from "../site";
 import { leaks, searchGuest, searchHost, searchOperator } from "../secretSearch";
 
 const GUIDE = read(join("docs", "backups.md")) + read(join("docs", "recovery.md"));
-/** Where the guide has the key. */
-const KEYS = "~/.config/pulumi-microvm/";
 const KEY = "backup-key.txt";
 const FILE = "cluster.tar.gz.age";
 const OTHER_KEY = "other-key.txt";
@@ -131,7 +129,7 @@ async function cutBackup(cut: Cut): Promise<void> {
 /** The commands of a section of the guide, with our paths. The lab runs the program without npx. */
 function section(title: string): string[][] {
   const text = GUIDE.split(/^#+ /m).find((part) => part.startsWith(`${title}\n`)) ?? "";
-  const ours = text.replaceAll(KEYS, at("/")).replaceAll(FILE, at(FILE));
+  const ours = text.replaceAll(FILE, at(FILE));
   const found = commands(ours).map((words) => words.filter((word) => word !== "npx"));
   expect(found.length).toBeGreaterThan(0);
   return found;
@@ -171,7 +169,11 @@ export function clusterBackups(site: SiteCopy, shape: Shape): void {
     await kubectl("c1", "create configmap before --from-literal=a=b");
     await on("c1", `echo '${JSON.stringify(VOLUME)}' | k0s kubectl create -f -`);
     const texts: string[] = [];
-    for (const words of section("Make a backup")) texts.push(await ok(run(words)));
+    for (const words of section("Make a backup")) {
+      // The stack has no age key.
+      const identity = words.includes("verify") ? ["--identity", at(KEY)] : [];
+      texts.push(await ok(run([...words, ...identity])));
+    }
     const [made = "", listed = "", , verified = ""] = texts;
     const name = /\d{8}T\d{6}Z\.tar\.gz\.age/.exec(made)?.[0] ?? "none";
     expect(made).toContain("is on hv1 and hv2");
