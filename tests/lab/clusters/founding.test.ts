@@ -47,7 +47,7 @@ soakTest("a preview of a new cluster states its steps, to people and to programs
   const recording = await recorded();
   expect(recording).toMatchObject({ exitCode: 0 });
   const step = "c1 creates the cluster: healthy controllers 0 -> 1 of 1, quorum 0 -> 1";
-  expect(recording.events).toContain(`1. ${step}`);
+  expect(await previewText()).toContain(`1. ${step}`);
   expect(buildPreview(recording, "key").model.cluster).toMatchObject({
     name: "lab",
     steps: [{ action: "found", names: ["c1"], text: step }],
