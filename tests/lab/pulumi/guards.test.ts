@@ -89,7 +89,8 @@ const GUARDS: Guard[] = [
       await on("hv1", `echo ${formatVmMarks([toVmMark("c1", successor)])} >${MARKS}`);
       return () => on("hv1", "systemctl show microvm@c1 --property=ActiveState");
     },
-    says: /the site has replaced this c1[^]*recover/,
+    // c1 still starts with its host, and a rehearsal leaves the same mark.
+    says: /the site may have replaced this c1[^]*recover/,
     async remedy() {
       await ok(program(...RECOVER, "--keep", "c1"));
       return [];
