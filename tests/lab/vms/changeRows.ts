@@ -141,7 +141,7 @@ export const ROWS: readonly Row[] = [
   {
     key: "vms.*.labels.*",
     also: ["vms.*.taints"],
-    change: vms({ labels: { "example.org/disk": "nvme" }, taints: ["a:NoExecute"] }),
+    change: vms({ labels: { "example.org/disk": "nvme" }, taints: ["a:NoSchedule"] }),
   },
   // The last row with a cluster: k0s never goes back.
   { key: "cluster.k0sVersion", change: { "cluster.k0sVersion": "1.37" }, isFinal: true },
