@@ -68,7 +68,7 @@ soakDescribe("a cut link", () => {
     const [directories = ""] = /^These directories[^]*?--pvc .*\n/m.exec(stdout) ?? [];
     expect(directories).toMatch(/reattach pvc-\S+ --pvc shop\/notes/);
     const status = (await program("status")).stdout;
-    expect(status.match(/pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
+    expect(status.match(/npx pulumi-microvm .*/g)).toEqual([expect.stringMatching(/recover$/)]);
   });
 
   test("the recovery names the directory of the young app, which reattach gives back", async () => {
