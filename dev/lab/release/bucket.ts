@@ -127,7 +127,7 @@ const exported = z.object({
 
 function stateOfBackups(json: string): z.infer<typeof exported> {
   const { resources } = exported.parse(JSON.parse(json, withoutPositions)).deployment;
-  const types = ["microvm:index:Backups", "microvm:index:SiteBackup"];
+  const types = ["Backups", "SiteBackup", "FirstBackups"].map((name) => `microvm:index:${name}`);
   return { deployment: { resources: resources.filter(({ type }) => types.includes(type)) } };
 }
 
