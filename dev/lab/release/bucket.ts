@@ -22,6 +22,7 @@ import { Project } from "./project";
 import type { Recording } from "./recording";
 import { withoutPositions } from "./stored";
 
+export const ACCESS = "bucket/access.json";
 export const REPOSITORIES = "bucket/repositories.tar.gz";
 /** The resources that only a site with a bucket has. */
 export const BUCKET_STATE = "bucket/state.json";
@@ -103,7 +104,7 @@ export async function fillBucket(project: string): Promise<void> {
 export async function recordBucket(project: string, recording: Recording): Promise<void> {
   const secret = async (...command: string[]): Promise<string> =>
     (await operate(project, ...command, "--stack", labStack)).trim();
-  recording.writeJson("bucket/access.json", {
+  recording.writeJson(ACCESS, {
     repository: `${PROJECT_NAME}.${labStack}`,
     password: await secret("pulumi-microvm", "pvc", "password"),
     ageKey: await secret("pulumi", "config", "get", "ageKey"),
@@ -131,7 +132,7 @@ function stateOfBackups(json: string): z.infer<typeof exported> {
   return { deployment: { resources: resources.filter(({ type }) => types.includes(type)) } };
 }
 
-const access = z.object({
+export const recordedAccess = z.object({
   repository: z.string(),
   password: z.string(),
   ageKey: z.string(),
@@ -143,9 +144,9 @@ const access = z.object({
 export async function unpackRecordedBucket(
   recording: Recording,
   directory: string,
-): Promise<z.infer<typeof access>> {
+): Promise<z.infer<typeof recordedAccess>> {
   mkdirSync(directory);
   await run(["tar", "-xzf", recording.at(REPOSITORIES), "--no-same-owner", "-C", directory]);
-  const recorded = recording.readJson("bucket/access.json", access);
+  const recorded = recording.readJson(ACCESS, recordedAccess);
   return { ...recorded, repository: join(directory, recorded.repository) };
 }

@@ -47,7 +47,7 @@ function asInReplay(key: string, value: unknown): unknown {
 }
 
 /** `test:lab` replays only the last release. tests/unit/releases opens the state of each one. */
-const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["a9c24e07"]);
+const RELEASES = byName(releasesWith("state.json"), ([release]) => release, ["1393a757"]);
 
 describe.each(RELEASES)("the site of %s", (release, recording) => {
   let project: Project;

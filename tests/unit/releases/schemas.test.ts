@@ -10,15 +10,8 @@ import { breaksOf, releasesWith } from "../../releases";
 const PROVIDER = "offers/provider-schema.json";
 const SITE = "offers/site-schema.json";
 
-/** What the last release had, and this one gives up. Only a `Site` makes these resources. */
-const GONE = [
-  "Backups.inputProperties.accessKey.secret is gone",
-  "Backups.properties.accessKey.secret is gone",
-  "Backups.properties.agent is gone",
-  'Backups.required: "agent" is gone',
-  "SiteBackup.inputProperties.accessKey.secret is gone",
-  "SiteBackup.properties.accessKey.secret is gone",
-].map((one) => `.resources.microvm:index:${one}`);
+/** What the last release had, and this one gives up. */
+const GONE: string[] = [];
 
 test.each(releasesWith(PROVIDER))("the provider's schema of %s", (_, recording) => {
   const released = recording.readJson(PROVIDER, z.looseObject({ version: z.string() }));
