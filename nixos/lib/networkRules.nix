@@ -32,7 +32,7 @@ let
     "meta nfproto ${if isIPv6 to then "ipv6" else "ipv4"} ${protocol} dport ${toString port} "
     + "dnat ${ipOf to} to ${target}:${toString toPort}";
 
-  # An address counts only on the interface that leads to it. The host's firewall may not check that.
+  # An address counts only on the interface that leads to it, whatever the host's firewall checks.
   sourcesOf =
     from:
     if match ".*/.*" from != null then
