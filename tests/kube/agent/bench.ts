@@ -48,7 +48,9 @@ export function useAgentBench() {
   }, 600_000);
   afterAll(() => {
     process.env["PATH"] = path;
-    for (const mount of [...mounts, top]) execFileSync("umount", [mount]);
+    for (const mount of mounts) execFileSync("umount", [mount]);
+    // The loop devices of those mounts close their images a moment later.
+    execFileSync("umount", ["--lazy", top]);
     rmSync(outer, { recursive: true });
   });
 
