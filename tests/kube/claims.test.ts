@@ -36,6 +36,7 @@ jest.mock("../../src/commands/ending/ending", () => ({ endCommand: () => 0 }));
 jest.mock("../../src/backups/agent/room", () => ({
   ...jest.requireActual<object>("../../src/backups/agent/room"),
   spareBytes: () => mockCluster.spareBytes,
+  bytesForCopy: () => mockCluster.spareBytes,
   whileRoomLasts: (_: string, work: (isFull: AbortSignal) => unknown) =>
     work(new AbortController().signal),
 }));

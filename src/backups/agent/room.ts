@@ -3,8 +3,7 @@ import { statfsSync } from "node:fs";
 
 /** With a smaller share free, a kubelet evicts pods: its default for `imagefs.available`. */
 export const RESERVED_SHARE = 0.15;
-/** A copy begins only if it leaves this share, so that the apps can write while it exists. */
-export const SHARE_AFTER_COPY = 0.2;
+const SHARE_AFTER_COPY = 0.2;
 const WATCH_MS = 250;
 
 /** What can be written to the file system of this path, so that this share of it stays free. */
@@ -18,6 +17,10 @@ export function spareInodes(path: string, share = RESERVED_SHARE): number {
   const { ffree, files } = statfsSync(path);
   return files === 0 || ffree < 0 ? Infinity : Math.max(0, Math.floor(ffree - files * share));
 }
+
+/** What a copy may take, so that the apps can still write. A nearly full disk gives it half. */
+export const bytesForCopy = (path: string): number =>
+  Math.max(spareBytes(path, SHARE_AFTER_COPY), spareBytes(path) / 2);
 
 /** Runs work whose signal aborts as soon as the condition holds. */
 async function workUntil<T>(

@@ -80,6 +80,11 @@ test.concurrent("the view needs no room for the quiet files", async () => {
   expect((await restore(snapshot)).files).toBe(atPause);
 });
 
+test.concurrent("a disk with 18 % free still takes a small copy", async () => {
+  const { backUp } = makeBench("head -c 13400K /dev/zero >film; echo 1 >db", small("16M"));
+  expect((await backUp({ beforePause: "echo 2 >db" })).captured).toEqual({ kind: "moment" });
+});
+
 test.concurrent("on XFS, it needs no room for the changed files either", async () => {
   const { backUp, restore } = makeBench("head -c 200M /dev/zero >db", XFS);
   const script = { beforePause: "echo 2 >>db", afterPause: "echo 3 >>db" };

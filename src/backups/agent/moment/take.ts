@@ -1,7 +1,7 @@
 /** Takes the moment of one volume whose files change: before, during and after the pause. */
 import { lstatSync, statfsSync } from "node:fs";
 import { unlessThrown } from "../../../contract/errors";
-import { SHARE_AFTER_COPY, spareBytes, whileRoomLasts } from "../room";
+import { bytesForCopy, whileRoomLasts } from "../room";
 import type { FileChanges } from "./fileIndex";
 import { DisturbedMoment, NotOneMoment } from "./job";
 import type { Captured, CaptureVolume, ResticPass, SnapshotKind } from "./job";
@@ -49,8 +49,7 @@ export async function takeVolume(
   if (changes.error !== undefined) throw new DisturbedMoment("unreadable", changes.error);
   const update = view?.planUpdate(changes);
   const bytes = pause.copiedBytes + (update?.bytes ?? 0);
-  const spare = spareBytes(volume.place, SHARE_AFTER_COPY);
-  if (view === undefined || update === undefined || bytes >= spare) {
+  if (view === undefined || update === undefined || bytes >= bytesForCopy(volume.place)) {
     const pass = await saveWhilePaused(live, changes, pause, signal);
     return () => Promise.resolve(judgePass(live, "paused", pass, pause.began, changes));
   }
