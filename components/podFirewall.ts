@@ -5,7 +5,7 @@ import type { IpFamily } from "../src/contract/ip";
 import { isWorker } from "../src/contract/names";
 import type { SeedRelease } from "../src/contract/resources/seed";
 import { vmCidrs } from "../src/gitops/fit/facts";
-import { dig, scalarText, textAt, textsAt } from "../src/gitops/tree/json";
+import { dig, isTrueAt, scalarText, textAt, textsAt } from "../src/gitops/tree/json";
 import type { JsonMap } from "../src/gitops/tree/json";
 import type { ClusterModel, SiteModel } from "../src/site/model";
 import { effectiveCiliumValues } from "./gitops/addOns";
@@ -41,7 +41,7 @@ function podNetworks({ podNetwork, dualStack }: ClusterModel, values?: JsonMap):
   const pool = (family: IpFamily): string[] =>
     textsAt(values, "ipam", "operator", `clusterPoolIPv${family}PodCIDRList`);
   const ofIPv6 = pool(6).length > 0 ? pool(6) : [DEFAULT_IPV6_POOL];
-  const hasIPv6 = dualStack !== undefined || scalarText(dig(values, "ipv6", "enabled")) === "true";
+  const hasIPv6 = dualStack !== undefined || isTrueAt(values, "ipv6", "enabled");
   return [...pool(4), ...(hasIPv6 ? ofIPv6 : [])].filter(isCidr).map(ipNetwork);
 }
 
