@@ -16,10 +16,16 @@ const runStepSchema = z.object({
 /** What a run does to one resource. */
 export type RunStep = z.infer<typeof runStepSchema>;
 
-/** The properties that say where a Kubernetes object or a release is. */
+const metadata = z.object({ name: z.string(), namespace: z.string().optional() });
+
+/** The properties that say where a Kubernetes object or a release is, and a StatefulSet's PVCs. */
 export const objectPlaceSchema = z.object({
   namespace: z.string().optional(),
-  metadata: z.object({ name: z.string(), namespace: z.string().optional() }).optional(),
+  metadata: metadata.optional(),
+  spec: z
+    .object({ volumeClaimTemplates: z.array(z.object({ metadata })) })
+    .optional()
+    .catch(undefined),
 });
 
 export const judgeRequestSchema = z.discriminatedUnion("step", [

@@ -47,7 +47,7 @@ const mayRenewGiteaPvc = ({ urn, inputs }: RunStep, pvc: string): boolean =>
 /** A step names the add-on or the program's object that it removes, but not the PVCs inside. */
 function removesOwnerOfPvc({ op, urn, inputs }: RunStep, pvc: string): boolean {
   if (op !== "delete" && op !== "replace") return false;
-  const { namespace, metadata } = objectPlaceSchema.safeParse(inputs).data ?? {};
+  const { namespace, metadata, spec } = objectPlaceSchema.safeParse(inputs).data ?? {};
   const place = namespace ?? metadata?.namespace ?? "default";
   const name = metadata?.name ?? "";
   switch (parseUrn(urn).type.split(":").at(-1)) {
@@ -58,7 +58,9 @@ function removesOwnerOfPvc({ op, urn, inputs }: RunStep, pvc: string): boolean {
       return isUserResourceUrn(urn) && pvc.startsWith(`${name}/`);
     case "StatefulSet":
       // Its PVCs are named TEMPLATE-NAME-ORDINAL.
-      return pvc.startsWith(`${place}/`) && pvc.replace(/\d+$/, "").endsWith(`-${name}-`);
+      return (spec?.volumeClaimTemplates ?? []).some(
+        (template) => pvc.replace(/-\d+$/, "-N") === `${place}/${template.metadata.name}-${name}-N`,
+      );
     case "Seed":
     case "Release":
       return pvc.startsWith(`${place}/`);

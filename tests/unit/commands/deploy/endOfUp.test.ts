@@ -92,11 +92,12 @@ describe("the effects of a plan", () => {
 
   test("the deletion of a StatefulSet explains the loss of its own PVCs only", () => {
     const urn = "urn:pulumi:prod::site::kubernetes:apps/v1:StatefulSet::a";
-    const old = { urn, inputs: named("db") };
+    const spec = { volumeClaimTemplates: [{ metadata: { name: "data" } }] };
+    const old = { urn, inputs: { ...named("db"), spec } };
     const effects = effectsOf({}, { resourcePreEvent: { metadata: { op: "delete", urn, old } } });
-    const all = ["shop/data-db-0", "shop/data-db-12", "shop/data", "shop/data-web-0", "a/b-db-0"];
-    const explained = all.filter((pvc) => effects.isPvcChangePlanned?.(pvc, "deleted"));
-    expect(explained).toEqual(["shop/data-db-0", "shop/data-db-12"]);
+    const own = ["shop/data-db-0", "shop/data-db-12"];
+    const all = [...own, "shop/data", "shop/data-web-0", "shop/data-my-db-0", "a/data-db-0"];
+    expect(all.filter((pvc) => effects.isPvcChangePlanned?.(pvc, "deleted"))).toEqual(own);
   });
 });
 
