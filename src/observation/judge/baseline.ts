@@ -21,6 +21,12 @@ export interface Baseline {
 
 /** Rejects only if it is cancelled, because a run must be able to repair an unreadable site. */
 export async function readBaseline(cluster: ObjectApiSource, call: Limits): Promise<Baseline> {
+  const first = await readOnce(cluster, call);
+  // The API may have returned during the reads. Without a baseline, the run would fail.
+  return first.snapshot.isRead || first.wasApiDown ? first : readOnce(cluster, call);
+}
+
+async function readOnce(cluster: ObjectApiSource, call: Limits): Promise<Baseline> {
   const reads = startSnapshotReads(cluster.objects(within(call, BASELINE_SECONDS)));
   const [snapshot, results] = await Promise.all([
     takeReading(BASELINE_PART, Promise.all(reads).then(buildSnapshot)),

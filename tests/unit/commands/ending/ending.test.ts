@@ -178,6 +178,14 @@ describe("a failed read", () => {
     expect([code, last]).toEqual([5, expect.stringContaining("PVCs before the change.")]);
   });
 
+  test("before the change is repeated, if the API has just returned", async () => {
+    site.api.before = ({ path }) => {
+      if (path.endsWith("/namespaces/default")) failReads("nothing");
+      else throw new ProviderError("unreachable", "no route");
+    };
+    expect(await site.around(nothing)).toMatchObject({ code: 0, text: "GREEN kw2 runs again." });
+  });
+
   test.each([
     [1, 0, "read"],
     [9, 60_000, "read"],
