@@ -176,8 +176,8 @@ test("a memory edit rolls both workers, and the Service keeps answering", async 
       expect(await ok(up())).not.toContain("no other node has taken the addresses");
     }),
   );
-  // A lease that has to expire would fail some 40 calls in a row.
-  for (const { failed } of figures) expect(failed).toBeLessThan(20);
+  // A lease that has to expire gives a silence of 15 s.
+  for (const { silentSeconds } of figures) expect(silentSeconds).toBeLessThan(10);
   expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
 
   for (const node of WORKERS) {
