@@ -22,8 +22,9 @@ export interface Baseline {
 /** Rejects only if it is cancelled, because a run must be able to repair an unreadable site. */
 export async function readBaseline(cluster: ObjectApiSource, call: Limits): Promise<Baseline> {
   const first = await readOnce(cluster, call);
-  // The API may have returned during the reads. Without a baseline, the run would fail.
-  return first.snapshot.isRead || first.wasApiDown ? first : readOnce(cluster, call);
+  if (first.snapshot.isRead || first.wasApiDown) return first;
+  // The API may have returned during the reads. It has answered, so a second failure is no outage.
+  return { snapshot: (await readOnce(cluster, call)).snapshot, wasApiDown: false };
 }
 
 async function readOnce(cluster: ObjectApiSource, call: Limits): Promise<Baseline> {

@@ -186,6 +186,15 @@ describe("a failed read", () => {
     expect(await site.around(nothing)).toMatchObject({ code: 0, text: "GREEN kw2 runs again." });
   });
 
+  test("before the change is no outage, if the API has answered between two attempts", async () => {
+    site.api.before = ({ path }) => {
+      if (path.endsWith("/namespaces/default")) failReads("/");
+      else throw new ProviderError("unreachable", "no route");
+    };
+    const { code, last } = await site.around(() => failReads("nothing"));
+    expect([code, last]).toEqual([5, expect.stringContaining("PVCs before the change.")]);
+  });
+
   test.each([
     [1, 0, "read"],
     [9, 60_000, "read"],
