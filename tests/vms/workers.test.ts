@@ -176,8 +176,11 @@ test("a memory edit rolls both workers, and the Service keeps answering", async 
       expect(await ok(up())).not.toContain("no other node has taken the addresses");
     }),
   );
-  // A lease that has to expire gives a silence of 15 s.
-  for (const { silentSeconds } of figures) expect(silentSeconds).toBeLessThan(10);
+  // A lease that has to expire gives a silence of 15 s, which is 60 calls.
+  for (const { silentSeconds, failed } of figures) {
+    expect(silentSeconds).toBeLessThan(10);
+    expect(failed).toBeLessThan(60);
+  }
   expect(await kube("get nodes --show-labels")).not.toContain(STOPPING);
 
   for (const node of WORKERS) {
